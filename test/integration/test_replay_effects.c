@@ -166,19 +166,24 @@ static void test_the_conflict_names_other_programs(void **state)
     end();
 }
 
-static int ask_crate(struct api_fixture *side, enum client_verb verb)
+static int ask(struct api_fixture *side, struct client_request request, json_t **answer)
 {
     struct client *client =
         api_local_client(side->server, side->user.name, side->user.groups, side->user.group_count);
+    int rc = client_do(client, &request, answer, NULL);
+    api_local_client_free(client);
+    return rc;
+}
+
+static int ask_crate(struct api_fixture *side, enum client_verb verb)
+{
     json_auto_t *body = verb == CLIENT_CREATE ? jq("{'metadata':{'name':'box'}}") : NULL;
     const struct client_request request = {.verb = verb,
                                            .resource = {"test.katena.io", "v1", "crates"},
                                            .namespace = "default",
                                            .name = body ? NULL : "box",
                                            .body = body};
-    int rc = client_do(client, &request, NULL, NULL);
-    api_local_client_free(client);
-    return rc;
+    return ask(side, request, NULL);
 }
 
 static void make_crate(struct api_fixture *side)
@@ -227,6 +232,70 @@ static void test_the_token_of_an_account(void **state)
         reconcile(&s.loser, "secrets", 0);
         heal_with_bob(revoked);
         assert_int_equal(count(&s.winner, "secrets", "default"), revoked);
+        end();
+    }
+}
+
+/* ---- volume snapshots ---- */
+
+static const struct client_resource snapshots = {"snapshot.storage.k8s.io", "v1", "volumesnapshots"};
+static const struct client_resource contents = {"snapshot.storage.k8s.io", "v1", "volumesnapshotcontents"};
+static char content_name[64], data_name[64];
+
+static void define_snapshot_kind(struct api_fixture *side, const char *plural, const char *kind,
+                                 const char *scope)
+{
+    mem_auto char *text = mem_printf(
+        "{'metadata':{'name':'%s.%s','annotations':{'api-approved.kubernetes.io':'unapproved'}},"
+        "'spec':{'group':'%s','scope':'%s','names':{'plural':'%s','kind':'%s'},'versions':[{'name':'v1',"
+        "'served':true,'storage':true,'schema':{'openAPIV3Schema':{'type':'object',"
+        "'x-kubernetes-preserve-unknown-fields':true}}}]}}",
+        plural, snapshots.group, snapshots.group, scope, plural, kind);
+    make(side, CRD_RESOURCE, "", text);
+}
+
+static void make_snapshot(struct api_fixture *side)
+{
+    make_users(side);
+    define_snapshot_kind(side, snapshots.resource, "VolumeSnapshot", "Namespaced");
+    define_snapshot_kind(side, contents.resource, "VolumeSnapshotContent", "Cluster");
+    json_auto_t *wish = jq("{'metadata':{'name':'s'}}"), *snapshot = NULL;
+    assert_int_equal(
+        ask(side,
+            (struct client_request){
+                .verb = CLIENT_CREATE, .resource = snapshots, .namespace = "default", .body = wish},
+            &snapshot),
+        0);
+    snprintf(content_name, sizeof(content_name), "snapcontent-%s", kube_uid(snapshot));
+    snprintf(data_name, sizeof(data_name), "snapshot-%s", kube_uid(snapshot));
+    json_auto_t *content = jq("{'metadata':{'name':'%s'},'spec':{'volumeSnapshotRef':{'namespace':'default',"
+                              "'name':'s','uid':'%s'}}}",
+                              content_name, kube_uid(snapshot));
+    assert_int_equal(
+        ask(side, (struct client_request){.verb = CLIENT_CREATE, .resource = contents, .body = content},
+            NULL),
+        0);
+    mem_auto char *data = mem_printf("{'metadata':{'name':'%s'},'spec':{'claim':'data'}}", data_name);
+    create(side, "claimsnapshots", data);
+}
+
+static void test_the_content_of_a_volume_snapshot(void **state)
+{
+    (void)state;
+    for (int revoked = 0; revoked < 2; revoked++) {
+        struct client_request snapshot = {
+            .verb = CLIENT_DELETE, .resource = snapshots, .namespace = "default", .name = "s"};
+        struct client_request content = {.verb = CLIENT_DELETE, .resource = contents, .name = content_name};
+        cut(make_snapshot);
+        act_as("bob");
+        assert_int_equal(ask(&s.loser, snapshot, NULL), 0);
+        act_as(ACCOUNT "volume-snapshot-controller");
+        assert_int_equal(ask(&s.loser, content, NULL), 0);
+        api_do(&s.loser, 200, API_DELETE, "claimsnapshots", "default", data_name, NULL);
+        heal_with_bob(revoked);
+        content.verb = CLIENT_GET;
+        assert_int_equal(ask(&s.winner, content, NULL), revoked ? 0 : ERR_NOT_FOUND);
+        assert_int_equal(count(&s.winner, "claimsnapshots", "default"), revoked);
         end();
     }
 }
@@ -392,6 +461,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_conflict_names_other_programs),
     cmocka_unit_test(test_the_objects_of_a_definition),
     cmocka_unit_test(test_the_token_of_an_account),
+    cmocka_unit_test(test_the_content_of_a_volume_snapshot),
     cmocka_unit_test(test_a_scale_down),
     cmocka_unit_test(test_a_scale_down_that_loses_to_a_scale_up),
     cmocka_unit_test(test_a_cause_counts_without_the_steps_in_between),

@@ -8,6 +8,7 @@
 #include "merge/replayer_draft.h"
 #include "object/custom/crd.h"
 #include "object/storage.h"
+#include "object/volume_snapshot.h"
 
 #define OWNERS_MAX 32    /* that are read for one object; with more, it counts as staying */
 #define VERSIONS_MAX 256 /* of a terminating object that are read back */
@@ -106,6 +107,24 @@ static bool disowns_without_cause(const struct cause_search *s, const struct orp
     return any_owner_stays(s, part->output->key.namespace, removed);
 }
 
+/* Whether the VolumeSnapshot of a VolumeSnapshotContent stays, or that of the ClaimSnapshot with its data.
+ * Both are named after its UID. */
+static bool snapshot_stays(const struct cause_search *s, const json_t *object)
+{
+    static const char prefix[] = "snapshot-";
+    json_auto_t *content = NULL;
+    if (*kube_namespace(object) && !strncmp(kube_name(object), prefix, strlen(prefix))) {
+        mem_auto char *name = mem_printf("snapcontent-%s", kube_name(object) + strlen(prefix));
+        content = read_undeleted(
+            s, &(struct resource_key){VOLUME_SNAPSHOT_GROUP, VOLUME_SNAPSHOT_CONTENTS, "", name}, NULL);
+    }
+    const json_t *reference = json_at(content ?: object, "spec", "volumeSnapshotRef");
+    const struct resource_key key = {VOLUME_SNAPSHOT_GROUP, VOLUME_SNAPSHOTS,
+                                     json_str_or_empty(reference, "namespace"),
+                                     json_str_or_empty(reference, "name")};
+    return reference && stays(s, &key, json_str(reference, "uid"));
+}
+
 static bool deletes_without_cause(const struct cause_search *s, const struct orphan_part *part,
                                   const json_t *object)
 {
@@ -119,6 +138,8 @@ static bool deletes_without_cause(const struct cause_search *s, const struct orp
     }
     if (orphan_is_by(part->tx, "generic-garbage-collector"))
         return json_at(object, "metadata", "ownerReferences") && stays(s, key, part->output->uid);
+    if (orphan_is_by(part->tx, "volume-snapshot-controller"))
+        return snapshot_stays(s, object);
     return account && stays(s, &(struct resource_key){"", "serviceaccounts", key->namespace, account},
                             kube_annotation(object, "kubernetes.io/service-account.uid"));
 }
@@ -171,8 +192,7 @@ static bool follows_spec(const struct branch_workload *workload, const struct or
 }
 
 /* A controller's write of a spec is missing whenever the other side has written the object, and it will be
- * repeated. So what counts is the cause of that write in turn. The recursion ends at the Deployment or
- * CronJob, which no workload owns. */
+ * repeated. So what counts is the cause of that write in turn (nested). Workloads have at most two levels. */
 static bool follows_lost_spec(const struct cause_search *s, const struct orphan_part *part,
                               const json_t *object, bool nested)
 {
