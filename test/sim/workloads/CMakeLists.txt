@@ -25,6 +25,7 @@ endfunction()
 
 workloadsim_test(workloadsim sim 600 --seed 2 --seeds 6 --repeat)
 workloadsim_test(workloadsim_deleted_cronjob sim 600 --seed 250 --seeds 1)
+workloadsim_test(workloadsim_kept_failover sim 600 --seed 24 --seeds 1)
 foreach(first 1 251 501 751) # a thousand together, side by side
   workloadsim_test(workloadsim_from_${first} "sim;long" ${long_timeout} --seed ${first} --seeds 250 --complete)
 endforeach()

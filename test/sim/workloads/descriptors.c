@@ -23,6 +23,7 @@ struct poller {
 static struct descriptor {
     struct poller *pollers;
     int other_end; /* of a socket pair; 0: it is none */
+    bool blocks;   /* the other end is in a child process */
     const struct host *locked_by;
 } descriptors[DESCRIPTORS_MAX];
 
@@ -119,10 +120,25 @@ WRAP(int, socketpair, int domain, int type, int protocol, int ends[2])
     return rc;
 }
 
+void system_block_on_other_end(int fd)
+{
+    descriptor(descriptor(fd)->other_end)->blocks = true;
+}
+
+static int flags_for(int fd, int flags)
+{
+    return descriptor(fd)->blocks ? flags & ~MSG_DONTWAIT : flags;
+}
+
+WRAP(ssize_t, recvmsg, int fd, struct msghdr *header, int flags)
+{
+    return __real_recvmsg(fd, header, flags_for(fd, flags));
+}
+
 WRAP(ssize_t, send, int fd, const void *data, size_t len, int flags)
 {
     wake_pollers(descriptor(fd)->other_end);
-    return __real_send(fd, data, len, flags);
+    return __real_send(fd, data, len, flags_for(fd, flags));
 }
 
 WRAP(ssize_t, recv, int fd, void *out, size_t len, int flags)
@@ -143,6 +159,7 @@ WRAP(int, close, int fd)
     wake_pollers(closed->other_end);
     descriptor(closed->other_end)->other_end = 0;
     closed->other_end = 0;
+    closed->blocks = false;
     closed->locked_by = NULL;
     return __real_close(fd);
 }

@@ -244,6 +244,13 @@ void fibers_begin(uint64_t seed)
     list_add(&alive, &first_fiber);
 }
 
+void fibers_after_fork(void)
+{
+    runnable.count = 0;
+    alive.count = 0;
+    list_add(&alive, current);
+}
+
 static void run_fiber(void)
 {
     struct fiber *self = current;

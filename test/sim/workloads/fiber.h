@@ -26,6 +26,8 @@ struct wait_queue {
 
 /* The caller becomes the first fiber. */
 void fibers_begin(uint64_t seed);
+/* In a child process: no fiber but the caller runs again. */
+void fibers_after_fork(void);
 
 struct fiber *fiber_spawn(struct host *host, void *(*fn)(void *), void *arg);
 struct fiber *fiber_self(void);

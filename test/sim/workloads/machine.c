@@ -40,9 +40,17 @@ static bool become_root(void)
            write_setting("/proc/self/uid_map", users) && write_setting("/proc/self/gid_map", groups);
 }
 
+static int host_proc = -1;
+
+int system_host_proc(void)
+{
+    return host_proc;
+}
+
 /* Of /proc there is only this process's own directory, by which pkg/lib/pack reopens files. */
 bool system_isolate(void)
 {
+    host_proc = open("/proc", O_PATH | O_CLOEXEC);
     if ((geteuid() != 0 && !become_root()) || unshare(CLONE_NEWNS | CLONE_NEWNET) != 0 ||
         mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
         mount("tmpfs", "/tmp", "tmpfs", 0, "size=16g,nr_inodes=1m") != 0 || chdir("/tmp") != 0)

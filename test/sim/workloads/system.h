@@ -5,6 +5,7 @@
  *     clock.c        clocks and sleeps
  *     descriptors.c  waiting for descriptors; locks on files
  *     machine.c      the private file system, and facts of the machine
+ *     children.c     the processes that copy volumes
  *     heap.c         malloc
  *     crypto.c       randomness and signatures
  */
@@ -31,10 +32,14 @@ int64_t system_wall_us(int64_t at_us);
 int64_t system_deadline_us(clockid_t clock, const struct timespec *until);
 
 void system_release_file_locks(const struct host *host);
+/* This end of a socket pair goes to another process. Calls on the other end then block all fibers. */
+void system_block_on_other_end(int fd);
 
 /* Moves the process into an empty file system in memory, without a network. False with errno: the kernel
  * allows no namespaces. */
 bool system_isolate(void);
+/* A descriptor of the real /proc, borrowed. */
+int system_host_proc(void);
 
 void system_seed_libraries(void);
 
