@@ -321,7 +321,8 @@ static void test_a_crash_while_moving_to_the_trash(void **state)
         struct trash_entry entry = {.id = "0123456789", .volume = record, .retention_us = INT64_MAX};
         crashed = crash_in(trash_store_add, &entry, step);
         start_node();
-        assert_int_equal(trash_store_has_data(volume), entry.state == TRASH_ARRIVING);
+        eventually(trash_store_has_data(volume) && is_empty()); /* nobody has deleted the volume */
+        assert_rows(local_volume_path(volume), volume);
         delete_claim(volume);
         assert_restores(volume);
         assert_true(is_empty());

@@ -78,9 +78,10 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
 {
     struct local_volumes *l = arg;
     mem_auto char *image = local_volume_is_here(volume, l->node) ? image_health_file(volume) : NULL;
-    bool needs_setup = (kube_annotation(volume, STORAGE_LIMITED_BY) ||
-                        kube_annotation(volume, TRASH_RESTORED_FROM) || image) &&
-                       local_volume_is_here(volume, l->node);
+    bool needs_setup =
+        local_volume_is_here(volume, l->node) &&
+        (kube_annotation(volume, STORAGE_LIMITED_BY) || kube_annotation(volume, TRASH_RESTORED_FROM) ||
+         image || is_absent(local_volume_path(volume)));
     if (event == CLIENT_ADDED && local_volume_is_here(volume, l->node)) {
         mem_auto char *parent = local_volume_parent(volume);
         storage_disk_note(l->data_dir, parent, !is_absent(local_volume_path(volume)));
@@ -378,7 +379,7 @@ static int remove_data(struct local_volumes *l, const json_t *volume, struct err
 
 static int keep_data(struct local_volumes *l, const json_t *volume, struct err *err)
 {
-    int rc = l->trash ? trash_finish_late_restore(l->trash, volume, err) : 0;
+    int rc = l->trash ? trash_return_data(l->trash, volume, err) : 0;
     rc = image_mounts_add(l->data_dir, volume, err) ?: rc;
     mem_auto char *image = image_health_file(volume);
     if (image)

@@ -35,8 +35,8 @@ struct trash_caller {
  * deletes whatever is still at the volume's path. After a failure it deletes nothing, and tries again. */
 int trash_offer(struct trash *t, const json_t *volume, const struct trash_caller *caller, struct err *err);
 
-/* For a volume that exists. If a restore created it, but timed out and put the data back, this moves the data
- * to the volume. After a failure the caller tries again. */
-int trash_finish_late_restore(struct trash *t, const json_t *volume, struct err *err);
+/* Gives a volume that is to stay its data, if the trash has that: a merge has dropped the volume's deletion,
+ * or a restore has created it after a timeout. After a failure the caller tries again. */
+int trash_return_data(struct trash *t, const json_t *volume, struct err *err);
 
 #endif

@@ -79,6 +79,17 @@ int trash_settle_restores(struct trash *t, const char *name, struct err *err)
     return failed;
 }
 
+/* ---- volumes that exist while their data is here ---- */
+
+/* A mirrored volume has left DRBD on its way here, so its data must not count as a replica again. */
+static bool was_taken_from(const struct trash_entry *entry, const json_t *volume)
+{
+    return (entry->state == TRASH_ARRIVING || has_data(entry)) && !storage_is_mirrored(volume) &&
+           trash_same_data(entry->volume, volume) &&
+           !strcmp(local_volume_path(entry->volume), local_volume_path(volume)) &&
+           !trash_store_has_data(volume);
+}
+
 static bool is_restored_as(const struct trash_entry *entry, const json_t *volume)
 {
     if (entry->state == TRASH_PURGING || !trash_same_data(entry->volume, volume))
@@ -91,9 +102,12 @@ static bool is_restored_as(const struct trash_entry *entry, const json_t *volume
 static int hand_over(struct trash *t, struct trash_entry *entry, const json_t *volume, struct err *err)
 {
     json_auto_t *stored = trash_stored_volume(entry);
-    if (!has_data(entry))
+    bool returns = was_taken_from(entry, volume);
+    if (!returns && !has_data(entry))
         return err_set(err, ERR_CONFLICT, "its restore from the trash is not finished");
-    if (size_limit_reallocate(stored, err) || trash_store_take_out(t->dir, entry, err))
+    if (has_data(entry) && size_limit_reallocate(stored, err))
+        return err->code;
+    if (returns ? trash_store_return(t->dir, entry, err) : trash_store_take_out(t->dir, entry, err))
         return err->code;
     if (path_link_make(volume, err))
         log_warn("storage", "volume %s has no readable path: %s", kube_name(volume), err->message);
@@ -101,13 +115,11 @@ static int hand_over(struct trash *t, struct trash_entry *entry, const json_t *v
     return trash_forget(t, entry, err);
 }
 
-int trash_finish_late_restore(struct trash *t, const json_t *volume, struct err *err)
+int trash_return_data(struct trash *t, const json_t *volume, struct err *err)
 {
-    if (!kube_annotation(volume, TRASH_RESTORED_FROM))
-        return 0;
     pthread_mutex_lock(&t->lock);
     struct trash_entry *entry = t->entries;
-    while (entry && !is_restored_as(entry, volume))
+    while (entry && !is_restored_as(entry, volume) && !was_taken_from(entry, volume))
         entry = entry->next;
     int rc = entry ? hand_over(t, entry, volume, err) : 0;
     pthread_mutex_unlock(&t->lock);

@@ -218,6 +218,11 @@ int trash_store_revert(const char *dir, const struct trash_entry *entry, struct 
     return move_data(stored, entry->volume, err) ?: trash_store_forget(dir, entry, err);
 }
 
+int trash_store_return(const char *dir, struct trash_entry *entry, struct err *err)
+{
+    return set_state(dir, entry, TRASH_ARRIVING, err) ?: trash_store_revert(dir, entry, err);
+}
+
 int trash_store_take_out(const char *dir, struct trash_entry *entry, struct err *err)
 {
     json_auto_t *stored = trash_stored_volume(entry), *restored = trash_restored_volume(entry, NULL);

@@ -32,6 +32,8 @@ uint64_t trash_store_disk(const char *path);
 int trash_store_add(const char *dir, struct trash_entry *entry, struct err *err);
 /* TRASH_ARRIVING: moves the data back to where it came from, and removes the record. */
 int trash_store_revert(const char *dir, const struct trash_entry *entry, struct err *err);
+/* The same from TRASH_STORED. */
+int trash_store_return(const char *dir, struct trash_entry *entry, struct err *err);
 /* To TRASH_RESTORING, and back to TRASH_STORED. */
 int trash_store_take_out(const char *dir, struct trash_entry *entry, struct err *err);
 int trash_store_put_back(const char *dir, struct trash_entry *entry, struct err *err);
