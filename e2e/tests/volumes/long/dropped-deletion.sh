@@ -2,7 +2,7 @@
 # so the merge drops the deletions. The claims then have all their data again.
 #
 # Tier: long
-# Areas: volumes partitions
+# Areas: volumes, partitions
 . "$ROOT/e2e/lib/kept.sh"
 kept_begin 3 "$ROOT/build/images/busybox.tar"
 nk 1 create clusterrolebinding former-admin --clusterrole cluster-admin --user former-admin
