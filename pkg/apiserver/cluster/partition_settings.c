@@ -136,6 +136,13 @@ static json_t *describe_settings(const struct partition_config *config)
                      "namespaces", config->namespaces, "accounts", config->accounts);
 }
 
+/* A new voter that has not published its gateway takes the witness away as soon as its vote is final. */
+static const char *reliable_witness(const struct partition_config *final, const struct partition_config *head,
+                                    bool quorum)
+{
+    return quorum && !partition_config_witness(head) ? NULL : partition_config_witness(final);
+}
+
 static json_t *describe(struct api_server *server, const struct partition_config *final,
                         const struct partition_config *head)
 {
@@ -149,9 +156,9 @@ static json_t *describe(struct api_server *server, const struct partition_config
     json_object_update_new(status, json_pack("{s:s, s:s, s:s, s:s*, s:b, s:b, s:b, s:o, s:o}", "kind",
                                              "PartitionStatus", "apiVersion", "katena.io/v1", "inForce",
                                              partition_policy_name(view.policy), "witnessAddress",
-                                             partition_config_witness(final), "quorum", view.quorum,
-                                             "majority", view.majority, "byWitness", view.by_witness, "nodes",
-                                             describe_members(&state), "warnings",
+                                             reliable_witness(final, head, view.quorum), "quorum",
+                                             view.quorum, "majority", view.majority, "byWitness",
+                                             view.by_witness, "nodes", describe_members(&state), "warnings",
                                              partition_settings_warnings(final, outdated)));
     if (api_partition_consistency(server) == CONSISTENCY_SUSPENDED)
         warn(json_object_get(status, "warnings"), json_string("consistency for programs is not in force"),
