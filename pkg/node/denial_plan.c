@@ -5,14 +5,18 @@
 #include <string.h>
 
 #define NOT_MEMBER "it is no member of this cluster (any more)"
-#define DETAILS ", as of block %llu, with no removal after %lld"
+#define HEIGHT ", as of block %llu"
+#define DETAILS HEIGHT ", with no removal after %lld"
 
-/* How many of the details a refusal has: 0.1.0 sends none, and releases up to 0.11.0 the first. */
+/* How many of the details a refusal has: 0.1.0 sends none, and releases up to 0.11.0 never the second. */
 enum { HAS_HEIGHT = 1, HAS_TIME };
 
 void node_denial_format(char *out, size_t size, uint64_t final_height, int64_t removal_us)
 {
-    snprintf(out, size, NOT_MEMBER DETAILS, (unsigned long long)final_height, (long long)removal_us);
+    if (!removal_us)
+        snprintf(out, size, NOT_MEMBER HEIGHT, (unsigned long long)final_height);
+    else
+        snprintf(out, size, NOT_MEMBER DETAILS, (unsigned long long)final_height, (long long)removal_us);
 }
 
 /* A node without a vote is removed by one block, which need not be final. A member that is just as far has

@@ -16,10 +16,10 @@ struct node_standing {
     bool knows_other; /* as a member */
     bool admitted;    /* its own admission is final */
     int64_t final_us;
-    bool other_dates_removals; /* it has registered a release whose refusals do */
+    bool other_dates_removals; /* the feature level rules out a release that does not */
 };
 
-/* The text of a refusal. removal_us: no member was removed after that. */
+/* The text of a refusal. removal_us: no member was removed after that; 0: this node has recorded none. */
 void node_denial_format(char *out, size_t size, uint64_t final_height, int64_t removal_us);
 
 enum denial_verdict {

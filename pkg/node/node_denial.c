@@ -36,10 +36,10 @@ static struct ledger_state chain_state(struct node_peers *p)
 void node_peers_date_removals(struct node_peers *p, const struct registry_validator *members, size_t count)
 {
     struct blockstore_head head;
-    bool may_have_removed = !p->options.record->removal_us;
+    bool removed = false;
     for (size_t i = 0; i < p->member_count; i++)
-        may_have_removed |= !registry_find(members, count, p->members[i].key);
-    if (may_have_removed)
+        removed |= !registry_find(members, count, p->members[i].key);
+    if (removed)
         p->options.record->removal_us = blockstore_head(ledger_store(p->ledger), &head, NULL)
                                             ? ledger_clock_us(p->ledger)
                                             : head.header.time_us;
@@ -100,7 +100,7 @@ static struct node_standing standing_towards(struct node_peers *p, const uint8_t
         .admitted =
             self && self->rv && (registry_votes(self) || block_time_of_rv(self->rv) <= state.final_time_us),
         .final_us = state.final_time_us,
-        .other_dates_removals = other && other->program.level >= DATED_REMOVALS_LEVEL,
+        .other_dates_removals = other && p->level >= DATED_REMOVALS_LEVEL,
     };
     *name = other ? mem_strdup(other->name) : NULL;
     pthread_mutex_unlock(&p->members_lock);

@@ -340,9 +340,6 @@ void node_peers_attach(struct node_peers *p, struct ledger *ledger)
     note_chain_time(p, state.head_time_us, state.final_time_us);
     pthread_rwlock_wrlock(&p->target_lock);
     p->ledger = ledger;
-    pthread_mutex_lock(&p->members_lock);
-    node_peers_date_removals(p, p->members, p->member_count); /* a record may lack that, and blocks follow */
-    pthread_mutex_unlock(&p->members_lock);
     ledger_attach_peers(ledger, &ops);
     for (size_t i = 0; i < p->connected_count; i++) {
         struct connected *peer = &p->connected[i];

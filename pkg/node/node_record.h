@@ -38,7 +38,7 @@ struct node_record {
     char cluster_cidr[NODE_CIDR_MAX], service_cidr[NODE_CIDR_MAX];
     char cluster_domain[NODE_CIDR_MAX], node_port_range[NODE_CIDR_MAX]; /* "": the default */
     int64_t ahead_us;                                                   /* ledger_ahead_us */
-    int64_t removal_us;               /* the time of a block after which no member was removed; 0: unknown */
+    int64_t removal_us;               /* the time of a block after which no member was removed; 0: none */
     struct registry_validator *peers; /* of each: name, key, addresses; owned */
     size_t peer_count;
 };

@@ -64,6 +64,8 @@ char *partition_advice(struct api_server *server)
     struct err err;
     if (ledger_readiness(server->ledger) != LEDGER_READY && partition_refuse_unready(server, &err))
         return mem_strdup(err.message);
+    if (ledger_is_outdated(server->ledger)) /* no taint makes it the majority */
+        return ledger_divergence(server->ledger) ?: mem_strdup("Use another server");
     if (!reach.quorum && reach.committee)
         return mem_strdup("See `katena committee status`");
     return (reach.quorum ? NULL : advise_taints(server)) ?: mem_strdup("Try again");

@@ -61,6 +61,11 @@ static void set_outdated(struct ledger *ledger, void *outdated)
     ledger_emit(ledger, LEDGER_EVENT_MEMBERS);
 }
 
+bool ledger_is_outdated(struct ledger *ledger)
+{
+    return ledger->outdated;
+}
+
 void ledger_set_outdated(struct ledger *ledger, bool outdated)
 {
     ledger_call(ledger, set_outdated, &outdated);

@@ -28,9 +28,10 @@ bool ledger_is_left_behind(struct ledger *ledger);
  * or has been removed is not, even if there is only one voter. */
 bool ledger_is_sole_member(struct ledger *ledger);
 
-/* Whether the cluster has members of which this chain does not know. Such a server is never the majority. It
- * waits for the core. */
+/* Whether the cluster has members of which this chain does not know. Such a server is never the majority.
+ * Setting it waits for the core. */
 void ledger_set_outdated(struct ledger *ledger, bool outdated);
+bool ledger_is_outdated(struct ledger *ledger);
 
 /* For an alert: sentences about a server of another cluster with the same origin, which has just made
  * contact. The second returns the latest for some minutes, and while this server is outdated. It is the

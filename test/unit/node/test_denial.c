@@ -50,6 +50,9 @@ static void a_removal_comes_after_the_final_block(void **state)
     assert_int_equal(judge(&standing, 500, 999), DENIAL_IS_OUTDATED);
     assert_int_equal(judge(&standing, 5, 999), DENIAL_IS_OUTDATED);
     assert_int_equal(node_denial_judge(&standing, NO_MEMBER ", as of block 500"), DENIAL_IS_OUTDATED);
+    assert_int_equal(judge(&standing, 500, 0), DENIAL_IS_OUTDATED);
+    standing.other_dates_removals = false; /* it may have removed this node before its upgrade */
+    assert_int_equal(judge(&standing, 500, 0), DENIAL_SHOWS_REMOVAL);
     standing.admitted = false;
     assert_int_equal(judge(&standing, 500, 999), DENIAL_SAYS_NOTHING);
 }
