@@ -88,7 +88,7 @@ static int64_t probe(struct partition_agent *a, const struct partition_state *st
     int64_t sent_us = clock_mono_us();
     a->half.probe_us = sent_us + PROBE_US;
     if (!witness_probe(state->witness, a->worker.stop_fd, &err)) {
-        if (a->known_height != PARTITION_HEIGHT_UNKNOWN)
+        if (!a->known_height)
             share_answer(a->server, state);
         return sent_us;
     }
