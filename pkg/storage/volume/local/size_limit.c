@@ -68,7 +68,9 @@ int size_limit_make(json_t *volume, const char *wish, struct err *err)
 static bool has_provisioned_path(const json_t *volume)
 {
     const char *last = strrchr(local_volume_path(volume), '/');
-    return local_volume_has_own_directory(volume) || (last && !fnmatch("/pvc-*_*", last, 0));
+    bool is_provisioned = storage_is_built_in(kube_annotation(volume, STORAGE_MADE_BY));
+    return (is_provisioned && local_volume_has_own_directory(volume)) ||
+           (last && !fnmatch("/pvc-*_*", last, 0));
 }
 
 /* The image that the path leads into, the caller's; NULL: none. A PersistentVolume that was written by hand

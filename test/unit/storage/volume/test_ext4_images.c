@@ -277,6 +277,7 @@ static void test_an_image_is_mounted_only_for_a_path_of_the_provisioner(void **s
     mem_auto char *data = realpath(h.volume, NULL);
     cow_close(h.volume);
     assert_false(link_is_followed("exports", data));
+    assert_false(link_is_followed("mine_files", data));
     assert_true(link_is_followed("pvc-1_shop_data", data));
 
     json_auto_t *limited = jq("{'metadata':{'name':'pvc-2','annotations':{}},'spec':{'local':{'path':"
