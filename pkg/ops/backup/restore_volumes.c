@@ -122,7 +122,7 @@ static int bring_volume(struct restore *r, json_t *volume, const json_t *copy, s
     const json_t *claim = json_at(volume, "spec", "claimRef");
     char time[TIMEFMT_MAX];
     struct err why;
-    if (set_image_aside(r, volume, &why) || make_volume(volume, &why))
+    if ((copy && set_image_aside(r, volume, &why)) || make_volume(volume, &why))
         return leave_out(r, volume, &why, err);
     int rc = fill_volume(r, volume, copy, &why);
     if (rc)
@@ -131,7 +131,10 @@ static int bring_volume(struct restore *r, json_t *volume, const json_t *copy, s
     timefmt_seconds(time, json_int_or(0, copy, "time") / 1000000);
     fprintf(r->report, "volume of %s/%s: %s%s\n", json_str_or_empty(claim, "namespace"),
             json_str_or_empty(claim, "name"),
-            copy ? "restored to " : "EMPTY, the backup has no copy of it from before that time",
+            copy ? "restored to "
+            : !restore_is_free(local_volume_path(volume))
+                ? "unchanged, the backup has no copy of it from before that time"
+                : "EMPTY, the backup has no copy of it from before that time",
             copy ? time : "");
     return 0;
 }
