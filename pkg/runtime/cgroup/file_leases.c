@@ -10,7 +10,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <linux/magic.h>
 #include <string.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #define FILES_MAX 256
@@ -69,10 +71,12 @@ static bool find_leases(const json_t *cgroups, struct descriptors *leased)
     return leased->count > 0;
 }
 
-/* Each attempt to open a file signals the holder of its lease. Returns whether that still has it. */
+/* Each attempt to open a file signals the holder of its lease. Returns whether that still has it. Files of
+ * FUSE are left out: closing one waits for its daemon, which may be frozen by then. */
 static bool try_to_open(int place, struct descriptors *opened)
 {
-    if (opened->count == FILES_MAX)
+    struct statfs fs;
+    if (opened->count == FILES_MAX || fstatfs(place, &fs) != 0 || fs.f_type == FUSE_SUPER_MAGIC)
         return false;
     mem_auto char *path = mem_printf("/proc/self/fd/%d", place);
     int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
