@@ -177,6 +177,15 @@ static int mind_stray(struct kept_pass *p, const char *path, const json_t *note,
     return rc;
 }
 
+/* No event announces the disk's return, so this schedules another pass. */
+static bool awaits_disk(struct kept_pass *p)
+{
+    if (!storage_disk_check(p->keep->data_dir, p->keep->root, &(struct err){0}))
+        return false;
+    kept_waited(p, &(int64_t){0}, DISK_LOOK_US);
+    return true;
+}
+
 /* A verdict would else count against the next replica on this node (volume/replica_verdict.h). */
 static int withdraw_verdicts(struct kept_pass *p, const json_t *strays, struct err *err)
 {
@@ -186,15 +195,13 @@ static int withdraw_verdicts(struct kept_pass *p, const json_t *strays, struct e
     void *next;
     json_object_foreach_safe(displaced, next, path, verdict)
     {
-        if (!strcmp(json_str_or_empty(verdict, "node"), p->keep->node) && !json_object_get(strays, path))
+        if (!strcmp(json_str_or_empty(verdict, "node"), p->keep->node) && !json_object_get(strays, path) &&
+            !awaits_disk(p))
             json_object_del(displaced, path);
     }
     json_t *former = json_at(p->view.state, "former");
-    bool awaits_disk = json_at(former, p->keep->node) &&
-                       storage_disk_check(p->keep->data_dir, p->keep->root, &(struct err){0});
-    if (awaits_disk) /* no event announces it */
-        kept_waited(p, &(int64_t){0}, DISK_LOOK_US);
-    bool settled = !json_object_size(strays) && !awaits_disk && !json_object_del(former, p->keep->node);
+    bool settled = json_at(former, p->keep->node) && !awaits_disk(p) && !json_object_size(strays) &&
+                   !json_object_del(former, p->keep->node);
     return json_object_size(displaced) == before && !settled ? 0 : kept_write(p, err);
 }
 
