@@ -392,6 +392,19 @@ static void test_a_volume_that_is_created_late_gets_its_data(void **state)
     assert_rows(local_volume_path(late), volume);
 }
 
+static void test_data_returns_only_to_a_volume_that_stays(void **state)
+{
+    (void)state;
+    json_auto_t *volume = provision("db", "local-path"), *terminating = json_deep_copy(volume);
+    json_set_str(json_at(terminating, "metadata"), "deletionTimestamp", "2026-01-01T00:00:00Z");
+    delete_claim(volume);
+    assert_int_equal(trash_return_data(trash, terminating, &error), 0);
+    assert_false(trash_store_has_data(volume));
+    assert_int_equal(trash_return_data(trash, volume, &error), 0);
+    assert_rows(local_volume_path(volume), volume);
+    assert_true(is_empty());
+}
+
 static void assert_purge_fails(const char *words)
 {
     json_auto_t *answer = volume_trash_purge(c.api.server, NULL);
@@ -576,6 +589,7 @@ static const struct CMUnitTest tests[] = {
     TRASH_TEST(test_a_crash_after_the_volume_is_created),
     TRASH_TEST(test_a_crash_while_purging),
     TRASH_TEST(test_a_volume_that_is_created_late_gets_its_data),
+    TRASH_TEST(test_data_returns_only_to_a_volume_that_stays),
     TRASH_TEST(test_a_blocked_restore_keeps_its_data_and_fails_alone),
     TRASH_TEST(test_a_purge_fails_until_all_data_is_deleted),
     TRASH_TEST(test_an_unmounted_disk),

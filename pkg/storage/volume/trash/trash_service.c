@@ -84,8 +84,8 @@ int trash_settle_restores(struct trash *t, const char *name, struct err *err)
 /* A mirrored volume has left DRBD on its way here, so its data must not count as a replica again. */
 static bool was_taken_from(const struct trash_entry *entry, const json_t *volume)
 {
-    return (entry->state == TRASH_ARRIVING || has_data(entry)) && !storage_is_mirrored(volume) &&
-           trash_same_data(entry->volume, volume) &&
+    return (entry->state == TRASH_ARRIVING || has_data(entry)) && !kube_deleting(volume) &&
+           !storage_is_mirrored(volume) && trash_same_data(entry->volume, volume) &&
            !strcmp(local_volume_path(entry->volume), local_volume_path(volume)) &&
            !trash_store_has_data(volume);
 }
