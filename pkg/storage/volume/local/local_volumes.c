@@ -296,9 +296,12 @@ static int grow(struct local_volumes *l, const json_t *claim, struct err *err)
 static int provision(struct local_volumes *l, const char *namespace, const char *name, struct err *err)
 {
     json_auto_t *claim = NULL, *class = NULL;
-    if (volume_fill_discard(l->data_dir, namespace, name, err)) /* a crash has interrupted it */
-        return err->code;
     int rc = client_get(l->client, &claims, namespace, name, &claim, err);
+    if (volume_fill_discard(l->data_dir, namespace, name, err)) { /* of an earlier attempt */
+        if (claim)
+            tell_failure(l, claim, err);
+        return err->code;
+    }
     if (*json_str_or_empty(claim, "spec", "volumeName"))
         return grow(l, claim, err);
     bool is_refused = local_volume_refused(claim, l->node);

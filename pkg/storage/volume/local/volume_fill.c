@@ -72,7 +72,7 @@ int volume_fill_end(const char *data_dir, const json_t *volume, struct err *err)
 {
     mem_auto char *parent = local_volume_parent(volume), *mark = mark_of(volume), *key = key_of(volume);
     mem_auto char *record = record_of(data_dir, key);
-    if (unlink(mark) == 0 ? !flow_sync(parent) : errno != ENOENT)
+    if (unlink(mark) == 0 ? !flow_sync(parent) : errno != ENOENT && errno != ENOTDIR)
         return err_set_errno(err, "remove %s", mark);
     unlink(record); /* without the mark it has no effect */
     return 0;
