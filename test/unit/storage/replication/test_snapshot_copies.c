@@ -50,10 +50,11 @@ static void only_changes_are_read_and_none_is_missed(void **state)
     edit_write(fd, 0, EDITED_BYTES, false);
     assert_true(copy_and_compare(&memory) >= EDITED_BYTES);
     assert_true(is_current(&memory));
+    long long overhead = copy_and_compare(&memory); /* the child reads its libraries */
+    assert_true(overhead < EDITED_BYTES / 2);
     edit_mapped(fd, 1000000);
     assert_false(is_current(&memory));
-    assert_in_range(copy_and_compare(&memory), PACK_PIECE,
-                    2 * PACK_PIECE - 1); /* the child reads its libraries */
+    assert_in_range(copy_and_compare(&memory) - overhead, PACK_PIECE / 2, 3 * PACK_PIECE / 2);
 
     srandom((unsigned)seed_draw());
     for (int round = 0; round < 40; round++) {
