@@ -3,6 +3,7 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "cgroup/pod_freeze.h"
 #include "cgroup/processes.h"
 #include "codec/json.h"
@@ -11,6 +12,7 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <linux/magic.h>
+#include <stdatomic.h>
 #include <string.h>
 #include <sys/vfs.h>
 #include <unistd.h>
@@ -19,6 +21,8 @@
 #define FREEZES_MAX 4
 #define LOOKS 200
 #define LOOK_US 5000
+#define HOLD_US 200000
+#define WAITERS_MAX 32
 
 struct descriptors {
     int fds[FILES_MAX];
@@ -85,6 +89,35 @@ static bool try_to_open(int place, struct descriptors *opened)
     return fd < 0 && errno == EWOULDBLOCK;
 }
 
+static atomic_int waiters;
+
+static void *wait_and_hold(void *arg)
+{
+    mem_auto int *place = arg;
+    mem_auto char *path = mem_printf("/proc/self/fd/%d", *place);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    close(*place);
+    if (fd >= 0) {
+        usleep(HOLD_US);
+        close(fd);
+    }
+    waiters--;
+    return NULL;
+}
+
+/* A holder may take its lease again between two attempts. A blocking open prevents that, but can last for the
+ * kernel's lease-break-time, so it gets a thread of its own. */
+static void start_waiter(int place)
+{
+    int *own = mem_dup(&(int){fcntl(place, F_DUPFD_CLOEXEC, 0)}, sizeof(int));
+    if (++waiters <= WAITERS_MAX && !thread_start(NULL, THREAD("file-lease", .signals = THREAD_BLOCK_ALL),
+                                                  wait_and_hold, own, &(struct err){0}))
+        return;
+    waiters--;
+    close(*own);
+    free(own);
+}
+
 /* Empties `leased`. */
 static void break_leases(struct descriptors *leased, struct descriptors *opened)
 {
@@ -95,6 +128,8 @@ static void break_leases(struct descriptors *leased, struct descriptors *opened)
             close(leased->fds[i]);
             leased->fds[i] = leased->fds[--leased->count];
         }
+        for (size_t i = 0; looks == 1 && i < leased->count; i++)
+            start_waiter(leased->fds[i]);
     }
     close_all(leased);
 }
