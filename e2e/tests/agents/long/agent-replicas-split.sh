@@ -19,6 +19,7 @@ nk 1 wait --for=condition=Kept pvc/data-db-0 --timeout 120s
 
 echo "the volume fails over from the agent's replica"
 net_cut "1 3" 2
+wait_equal 60 witness net_side 1 # a server that stops before that waits for the other
 net_end 1 TERM
 net_node_start 1
 wait_equal 600 1 runs_on 1
