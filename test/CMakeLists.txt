@@ -220,6 +220,8 @@ clustersim_mutation(no-claim "the majority's branch does not prevail" --witness 
 clustersim_mutation(unstaged "a program's write is acknowledged before it is final" --programs)
 clustersim_mutation(show-staged "a program's write was shown and then rolled back" --programs)
 clustersim_mutation(local-read "a program's read misses an acknowledged write" --programs)
+clustersim_mutation(hasty "a node goes on alone before it has tried to reach the others" --programs)
+clustersim_mutation(never-final "a person's write is acknowledged before it is final" --programs)
 clustersim_mutation(no-recovery "an honest node contradicts itself" --hosts --nodes 3)
 clustersim_mutation(silent-disk "a healthy node makes no progress" --hosts --nodes 2)
 clustersim_mutation(own-clock "a healthy node makes no progress" --hosts --nodes 2)

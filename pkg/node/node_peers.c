@@ -12,6 +12,7 @@
 #include "node/node_clock.h"
 #include "peer/meter.h"
 #include "peer/overlay.h"
+#include "peer/pause.h"
 #include "pki/pki_clock.h"
 #include "validator/upgrade.h"
 
@@ -327,13 +328,20 @@ static bool says_program(void *arg, const uint8_t *key)
     return peers_say_program(p->peers, key);
 }
 
+static int64_t resumed_us(void *arg)
+{
+    struct node_peers *p = arg;
+    return peers_resumed_us(p->peers);
+}
+
 void node_peers_attach(struct node_peers *p, struct ledger *ledger)
 {
     const struct ledger_peer_ops ops = {.arg = p,
                                         .send = send_message,
                                         .blame = blame,
                                         .says_program = says_program,
-                                        .send_sync = node_peers_send_sync};
+                                        .send_sync = node_peers_send_sync,
+                                        .resumed_us = resumed_us};
     struct ledger_state state;
     ledger_state(ledger, &state);
     p->clocked = ledger;

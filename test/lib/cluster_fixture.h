@@ -8,7 +8,9 @@
 #include "base/mem.h"
 #include "chain_store.h"
 #include "tx_fixture.h"
+#include "validator/program.h"
 #include "validator/registry.h"
+#include "validator/upgrade.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -38,7 +40,7 @@ struct cluster_node {
     bool full;       /* its disk: no write succeeds … */
     bool lacks;      /* … and the last one would have been of a block that others have */
     bool majority;   /* by a witness */
-    int64_t wake_us;
+    int64_t started_us, wake_us;
     int64_t ahead_us;                   /* its clock, of the others' */
     struct consensus_evaluate evaluate; /* asked for last; difficulty 0: nothing */
     size_t sent, blamed, proved, records, switches;
@@ -129,6 +131,7 @@ static inline void cluster_step(struct cluster *c, uint32_t index, struct consen
     struct err err;
     event.now_us = c->now_us + c->nodes[index].ahead_us;
     event.steady_us = c->now_us - CLUSTER_BOOT_US;
+    event.resumed_us = c->nodes[index].started_us - CLUSTER_BOOT_US;
     event.majority = c->nodes[index].majority;
     int rc = consensus_step(c->nodes[index].core, &event, &update, &err);
     if (rc)
@@ -159,7 +162,7 @@ static inline void cluster_start(struct cluster *c, uint32_t index)
     if (rc)
         fprintf(stderr, "node %u: %s\n", index, err.message);
     assert(rc == 0);
-    n->wake_us = c->now_us;
+    n->started_us = n->wake_us = c->now_us;
 }
 
 /* As kill -9 does: what is being written may be lost. Its links go down. */
@@ -369,6 +372,18 @@ static inline void cluster_join_all(struct cluster *c)
             fprintf(stderr, "node %u cannot register: code %d\n", i, c->codes[token]);
         assert(c->codes[token] == 0 && v.phase == REGISTRY_ACTING);
     }
+}
+
+/* count validators that act, at this binary's feature level. */
+static inline void cluster_begin_current(struct cluster *c, uint32_t count)
+{
+    cluster_begin(c, count);
+    cluster_join_all(c);
+    struct tx *tx = upgrade_tx(PROGRAM_LEVEL, 0, NULL);
+    cluster_sign(c, 0, tx);
+    size_t token = cluster_submit(c, 0, tx);
+    cluster_run(c, 5000000);
+    assert(c->codes[token] == 0);
 }
 
 /* As node 0 sees it, in the slot that has just begun. */

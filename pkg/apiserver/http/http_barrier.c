@@ -129,16 +129,17 @@ static void apply_programs_rule(struct http_request *request)
         refuse(request);
     request->barrier.others =
         view.quorum || !view.majority ? 0 : view.reachable - ledger_reach(ledger).has_self;
-    request->barrier.strict = view.majority && (view.quorum || request->barrier.others);
+    if (view.majority && (view.quorum || request->barrier.others))
+        request->barrier.mode = READ_STRICT;
 }
 
 bool http_barrier_pass_program(struct http_request *request)
 {
     struct ledger_barrier *barrier = &request->barrier;
-    bool waits = barrier->strict;
+    bool waits = barrier->mode == READ_STRICT;
     if (!waits) {
         apply_programs_rule(request);
-        if (!barrier->strict)
+        if (barrier->mode != READ_STRICT)
             return true;
         waits = !barrier->waiter.confirmed;
         if (waits)
@@ -185,7 +186,7 @@ bool http_barrier_pass_response(struct http_request *request)
             return false;
     }
     /* After a reorg, the height that was confirmed may be of another block. */
-    if (request->barrier.strict &&
+    if (request->barrier.mode == READ_STRICT &&
         (!request->barrier.waiter.confirmed || ledger_branch(ledger) != request->branch))
         refuse(request);
     return true;

@@ -94,6 +94,13 @@ struct tx_output {
     uint8_t content_hash[32]; /* hash_content of content; set by tx_encode and tx_decode */
 };
 
+/* Whether a transaction is applied only when it is final: see BLOCK_STAGED. */
+enum tx_staging {
+    TX_UNSTAGED,
+    TX_STAGED,          /* it is refused without a quorum */
+    TX_STAGED_OR_ALONE, /* it waits for a quorum, and is unstaged if its node turns out to be cut off */
+};
+
 struct tx {
     uint8_t chain_id[TX_ID_SIZE]; /* genesis hash: a transaction of another cluster is refused */
     int64_t time_us;              /* when the node accepted it, by that node's clock; informative */
@@ -125,11 +132,10 @@ struct tx {
     uint8_t id[TX_ID_SIZE]; /* set by tx_encode and tx_decode */
     const uint8_t *encoded; /* the whole encoding; set by tx_encode, changed by signing; set by tx_decode */
     size_t encoded_len;
-    size_t prefix_len; /* header and witness: the part of encoded that stays when the body is pruned */
-    bool pruned;       /* decoded from its prefix alone: contents and intent are absent */
-    bool trusted;      /* signed by this process itself, or checked: its signature needs no check */
-    /* Not encoded. Its submitter wants it to be applied only when it is final: see BLOCK_STAGED. */
-    bool staged;
+    size_t prefix_len;      /* header and witness: the part of encoded that stays when the body is pruned */
+    bool pruned;            /* decoded from its prefix alone: contents and intent are absent */
+    bool trusted;           /* signed by this process itself, or checked: its signature needs no check */
+    enum tx_staging staged; /* not encoded */
     struct tx_private *private_;
 };
 

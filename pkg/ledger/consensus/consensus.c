@@ -75,6 +75,7 @@ static struct consensus *consensus_alloc(const struct consensus_options *options
     c->chain.find_block = find_block;
     c->chain.arg = c;
     c->pending = pending_new();
+    c->contact.deferred = pending_new();
     c->self = node_ensure(c, c->secret_key + 32);
     c->producer = c->yielded_to = c->handover_to = c->asked_of = NO_NODE;
     return c;
@@ -102,6 +103,7 @@ int consensus_new(struct consensus **out, const struct consensus_options *option
     if (options->staged.len && !c->alone)
         block_decode(&c->stage.stored, (const uint8_t *)options->staged.data, options->staged.len, NULL);
     producer_update(c);
+    contact_follow(c);
     invariant_assert(c);
     *out = c;
     return 0;
@@ -139,6 +141,7 @@ void consensus_free(struct consensus *c)
     }
     free(c->nodes);
     pending_free(c->pending);
+    pending_free(c->contact.deferred);
     rbac_policy_release(c->policy);
     free(c->registry);
     free(c->places);
@@ -242,6 +245,9 @@ static void message_dispatch(struct consensus *c, uint32_t from, struct message 
     case MESSAGE_SHARE:
         receive_share(c, from, m);
         break;
+    case MESSAGE_DISTANCE:
+        receive_distance(c, from, m);
+        break;
     }
 }
 
@@ -257,7 +263,9 @@ static int step_event(struct consensus *c, const struct consensus_event *event, 
 {
     switch (event->type) {
     case CONSENSUS_SUBMIT:
-        return step_submit(c, event);
+        contact_follow(c);
+        submit_own(c, event->tx, event->token, event->more);
+        return 0;
     case CONSENSUS_TICK:
         answers_release(c); /* see consensus_set_stuck */
         return 0;
@@ -318,7 +326,7 @@ static int64_t wake_of_rounds(const struct consensus *c)
 
 static int64_t wake_at(struct consensus *c)
 {
-    int64_t wake = produce_at(c);
+    int64_t wake = earlier(produce_at(c), contact_wake(c));
     if (c->alone && !c->peers_up)
         return wake;
     wake = earlier(wake, sync_wake(c));
@@ -357,8 +365,12 @@ int consensus_step(struct consensus *c, const struct consensus_event *event, str
     clock_follow(c, spare_time_us(c, event));
     c->head_stale |= c->majority != event->majority;
     c->majority = event->majority;
+    c->contact.steady_us = event->steady_us;
+    c->contact.resumed_us = event->resumed_us;
     int rc = step_event(c, event, err);
     recovery_act(c);
+    if (!event->more)
+        contact_act(c);
     if ((!c->alone || c->peers_up) && !event->more) {
         int staged = stage_act(c, rc ? NULL : err);
         rc = rc ?: staged;
@@ -368,6 +380,7 @@ int consensus_step(struct consensus *c, const struct consensus_event *event, str
         liar_expel(c);
         seating_act(c);
         seed_ask(c);
+        distance_act(c);
         producer_update(c);
         spread_act(c);
         forward_pending(c);

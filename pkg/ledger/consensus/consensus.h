@@ -23,7 +23,8 @@
  *
  * A transaction with `staged` set goes into a staged block, which no node applies before it is final. It is
  * acknowledged or rejected only by final blocks; or by all voters of a side that is the majority without a
- * quorum. Where neither can be had, the answer is ERR_UNAVAILABLE with CONSENSUS_UNCONFIRMED.
+ * quorum. Where neither can be had, the answer is ERR_UNAVAILABLE with CONSENSUS_UNCONFIRMED. One with
+ * TX_STAGED_OR_ALONE waits instead, until there is a quorum or this node is cut off (consensus/contact.h).
  *
  * Other nodes' blocks are kept in a tree (fork_choice.h). When another branch becomes the best one, a reorg
  * follows: the core asks for a rewind to the last common block, then for the branch's blocks one by one. The
@@ -123,8 +124,9 @@ enum consensus_event_type {
 
 struct consensus_event {
     enum consensus_event_type type;
-    int64_t now_us;    /* wall clock */
-    int64_t steady_us; /* since the machine started: a clock that nobody sets */
+    int64_t now_us;     /* wall clock */
+    int64_t steady_us;  /* since the machine started: a clock that nobody sets */
+    int64_t resumed_us; /* by that clock: since when this node has dialed its peers without a pause */
     /* This side of a partition has no quorum, but is the majority by a witness or a taint. Its blocks say so,
      * and its writes are acknowledged once all voters of the side have them. */
     bool majority;

@@ -116,39 +116,40 @@ void forward_pending(struct consensus *c)
 
 /* ---- taking ---- */
 
-int step_submit(struct consensus *c, const struct consensus_event *event)
+void submit_own(struct consensus *c, struct tx *tx, void *token, bool more)
 {
     struct err err;
-    if (!c->alone &&
-        answer_if_in_chain(c, &(struct submitter){event->token, event->tx->id, event->tx->staged})) {
-        tx_free(event->tx);
-        return 0;
+    if (tx->staged == TX_STAGED_OR_ALONE && contact_is_alone(c))
+        tx->staged = TX_UNSTAGED;
+    if (!c->alone && answer_if_in_chain(c, &(struct submitter){token, tx->id, tx->staged})) {
+        tx_free(tx);
+        return;
     }
-    struct pending_item *same = pending_find(c->pending, event->tx->id);
+    struct pending_item *same = pending_find(c->pending, tx->id);
     if (same && same->from == 0 && c->alias_count < PENDING_COUNT_MAX) {
-        answer_alias(c, event->token, event->tx->id);
-        tx_free(event->tx);
-        return 0;
+        answer_alias(c, token, tx->id);
+        tx_free(tx);
+        return;
     }
     if (same) { /* another node had handed it over */
         same->from = 0;
-        same->token = event->token;
-        tx_free(event->tx);
-        return 0;
+        same->token = token;
+        same->tx->staged = tx->staged;
+        tx_free(tx);
+        return;
     }
-    struct pending_item item = {.tx = event->tx, .token = event->token, .since_us = c->now_us};
+    struct pending_item item = {.tx = tx, .token = token, .since_us = c->now_us};
     int rc = c->waiting_count >= PENDING_COUNT_MAX
                  ? err_set(&err, ERR_TOO_MANY, "too many transactions are waiting for another node")
                  : pending_add_item(c->pending, &item, &err);
     if (rc) {
-        answer_rejected(c, event->token, event->tx->id, rc, err.message);
-        tx_free(event->tx);
+        answer_rejected(c, token, tx->id, rc, err.message);
+        tx_free(tx);
     } else if (!c->alone) {
-        c->forward_due |= event->more;
+        c->forward_due |= more;
         if (!c->forward_due)
-            forward_new(c, event->tx->id);
+            forward_new(c, tx->id);
     }
-    return 0;
 }
 
 void reject_send(struct consensus *c, uint32_t to, const uint8_t tx_id[TX_ID_SIZE], int code,
@@ -254,34 +255,30 @@ void pending_refuse(struct consensus *c)
 
 /* ---- rejections by the producer ---- */
 
-static void item_refuse(struct consensus *c, const struct pending_item *item, int code, const char *text)
-{
-    const struct submitter to = submitter_of(item);
-    if (item->from == 0)
-        answer_verdict(c, &to, code, text);
-    else if (item->from != c->self + 1)
-        reject_send(c, item->from - 1, item->tx->id, code, text);
-}
-
-static bool refuse_staged(void *arg, const struct pending_item *item)
-{
-    if (item->tx->staged)
-        item_refuse(arg, item, ERR_UNAVAILABLE, CONSENSUS_UNCONFIRMED);
-    return item->tx->staged;
-}
-
-void pending_refuse_staged(struct consensus *c)
-{
-    pending_drop(c->pending, refuse_staged, c);
-}
-
 static void reject_now(struct consensus *c, const uint8_t tx_id[TX_ID_SIZE], int code, const char *text)
 {
     struct pending_item item;
     if (!pending_remove(c->pending, tx_id, &item))
         return;
-    item_refuse(c, &item, code, text);
+    if (code == ERR_UNAVAILABLE && !strcmp(text, CONSENSUS_UNCONFIRMED) && contact_defer(c, &item))
+        return;
+    const struct submitter to = submitter_of(&item);
+    if (item.from == 0)
+        answer_verdict(c, &to, code, text);
+    else if (item.from != c->self + 1)
+        reject_send(c, item.from - 1, item.tx->id, code, text);
     tx_free(item.tx);
+}
+
+void pending_refuse_staged(struct consensus *c)
+{
+    buf_auto struct buf ids = BUF_INIT;
+    size_t place = 0;
+    for (const struct pending_item *item; (item = pending_next(c->pending, &place));)
+        if (item->tx->staged)
+            buf_append(&ids, item->tx->id, TX_ID_SIZE);
+    for (size_t at = 0; at < ids.len; at += TX_ID_SIZE)
+        reject_now(c, (const uint8_t *)ids.data + at, ERR_UNAVAILABLE, CONSENSUS_UNCONFIRMED);
 }
 
 /* Whether it is built on something that a chain of that height does not have yet. */

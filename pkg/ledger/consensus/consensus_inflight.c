@@ -91,7 +91,7 @@ void flight_depart_record(struct consensus *c)
 /* ---- blocks that are given up ---- */
 
 /* A copy of a block's transaction; NULL: it has no such. */
-static struct tx *tx_copy(const struct block *block, const uint8_t tx_id[TX_ID_SIZE], bool staged)
+static struct tx *tx_copy(const struct block *block, const uint8_t tx_id[TX_ID_SIZE], enum tx_staging staged)
 {
     struct tx *tx = NULL;
     for (uint32_t i = 0; i < block->header.tx_count; i++)
@@ -120,6 +120,7 @@ static void item_put_back(struct consensus *c, const struct block *block, struct
     } else if (item->from == 0) {
         same->from = 0;
         same->token = item->token;
+        same->tx->staged = item->staged;
     }
 }
 

@@ -9,6 +9,8 @@
  *   consensus_chain.c       the block tree, bodies of other branches, the choice of the next write
  *   consensus_produce.c     the producer schedule, handover, block production
  *   consensus_stage.c       staged blocks: which one is voted for, and when it is applied or given up
+ *   consensus_contact.c     whether this node is cut off; transactions that wait until that is known
+ *   consensus_distance.c    which voters are too far from a quorum to produce
  *   consensus_forward.c     forwarding transactions to the producer, and its rejections
  *   consensus_votes.c       attestations, checkpoint votes, finalization, certificates
  *   consensus_pace.c        when this node votes, and in which round; the quorum RTT
@@ -34,6 +36,7 @@
 
 #include "chain/bytemap.h"
 #include "consensus/consensus.h"
+#include "consensus/contact.h"
 #include "consensus/finality.h"
 #include "consensus/fork_choice.h"
 #include "consensus/membership.h"
@@ -120,11 +123,12 @@ struct node {
     bool up;
     bool indirect; /* up, without a connection: it does not report its head */
     bool equivocated;
-    struct vote cast[2];  /* its last attestation and checkpoint vote, as it sent them on this connection */
-    int64_t distance_us;  /* its usual round trip; 0: not worth mentioning */
-    bool metered;         /* the link to it */
-    bool caught_up;       /* since it has connected, was stuck, or fell far behind what is final */
-    uint64_t voted_round; /* the latest in which it has voted for a checkpoint */
+    struct vote cast[2];    /* its last attestation and checkpoint vote, as it sent them on this connection */
+    int64_t distance_us;    /* its usual round trip; 0: not worth mentioning */
+    uint32_t quorum_rtt_us; /* as it has announced it */
+    bool metered;           /* the link to it */
+    bool caught_up;         /* since it has connected, was stuck, or fell far behind what is final */
+    uint64_t voted_round;   /* the latest in which it has voted for a checkpoint */
     int64_t agreed_us, lead_us; /* as in struct spare, by its word alone */
     /* The newest block that it said to have, and how far its chain is ours. */
     uint64_t have_height, common_height;
@@ -183,9 +187,9 @@ struct waiting {
     uint8_t tx_id[TX_ID_SIZE];
     uint64_t height, rv;
     int64_t since_us;
-    bool staged; /* as in struct tx: the block of that height must be final */
-    int code;    /* of a staged one that this block has rejected */
-    char *text;  /* owned */
+    enum tx_staging staged; /* the block of that height must be final */
+    int code;               /* of a staged one that this block has rejected */
+    char *text;             /* owned */
 };
 
 /* A second submission of the same transaction. */
@@ -236,6 +240,18 @@ struct stage {
     int64_t failed_us;       /* when one last expired; 0: a block has become final since */
 };
 
+/* All times are those of the steady clock. */
+struct contact_state {
+    int64_t steady_us, resumed_us; /* of the step at hand */
+    int64_t deadline_us;           /* consensus_contact_deadline_us */
+    int64_t lost_us;               /* when this node last lost a quorum; 0: it has had none to lose */
+    int64_t distance_us;           /* consensus_contact_distance_us */
+    struct pending *deferred;
+    int64_t again_us;      /* when those are submitted again */
+    int64_t deferring_us;  /* since when some have been deferred while nothing became final; 0: none */
+    uint64_t final_height; /* at the last step */
+};
+
 /* The clock that stands in for one that is behind the chain. */
 struct spare {
     int64_t agreed_us; /* others have justified a checkpoint of that time */
@@ -283,7 +299,8 @@ struct consensus {
     struct registry_seed seed;
     bool has_seed; /* as an object */
     uint32_t head_set;
-    bool alone; /* this node is the whole set */
+    uint32_t level; /* the feature level */
+    bool alone;     /* this node is the whole set */
 
     struct node *nodes;
     uint32_t node_count, self, peers_up;
@@ -349,6 +366,7 @@ struct consensus {
     struct voter voter;
     struct pace pace;
     struct stage stage;
+    struct contact_state contact;
     int64_t
         fine_since_us; /* the time of the block with PROGRAM_LEVEL_STAGED; INT64_MAX: the chain has none */
     uint64_t started_round; /* no vote up to it: a disk that came from a backup has an old lock */
@@ -434,7 +452,7 @@ int64_t spare_time_us(struct consensus *c, const struct consensus_event *event);
 struct submitter {
     void *token;
     const uint8_t *tx_id;
-    bool staged;
+    enum tx_staging staged;
 };
 
 static inline struct submitter submitter_of(const struct pending_item *item)
@@ -547,6 +565,28 @@ const struct block *stage_to_record(const struct consensus *c);
 void stage_peer_up(struct consensus *c);
 void stage_clock_ran_back(struct consensus *c);
 
+/* ---- consensus_contact.c ---- */
+
+/* Derives the contact from the peers and the time. */
+void contact_follow(struct consensus *c);
+/* The same; then submits or refuses the deferred transactions that are due. */
+void contact_act(struct consensus *c);
+int64_t contact_wake(const struct consensus *c);
+/* Whether this node goes on without a quorum. */
+bool contact_is_alone(const struct consensus *c);
+/* Takes the transaction of an item that could not be staged, if it may wait. */
+bool contact_defer(struct consensus *c, const struct pending_item *item);
+/* How long such a transaction waits for a connected quorum. */
+int64_t contact_patience_us(const struct consensus *c);
+
+/* ---- consensus_distance.c ---- */
+
+void distance_act(struct consensus *c);
+void distance_peer_up(struct consensus *c, uint32_t node);
+void receive_distance(struct consensus *c, uint32_t from, const struct message *message);
+/* Whether a live voter reaches a quorum in less than half of that node's time. */
+bool node_is_distant(const struct consensus *c, uint32_t node);
+
 /* ---- consensus_screen.c ---- */
 
 enum screening { SCREEN_PASSED, SCREEN_INVALID, SCREEN_UNDECIDED };
@@ -569,7 +609,8 @@ void handover_send(struct consensus *c);
 
 /* ---- consensus_forward.c ---- */
 
-int step_submit(struct consensus *c, const struct consensus_event *event);
+/* Takes a transaction of this node's clients. more: as in struct consensus_event. */
+void submit_own(struct consensus *c, struct tx *tx, void *token, bool more);
 void forward_pending(struct consensus *c);
 /* When this node becomes the producer. */
 void passed_recall(struct consensus *c);
@@ -580,7 +621,7 @@ void reject_send(struct consensus *c, uint32_t to, const uint8_t tx_id[TX_ID_SIZ
                  const char *text);
 /* Answers all that waits when this node was removed from the validators. */
 void pending_refuse(struct consensus *c);
-/* Answers all that asks to be staged with CONSENSUS_UNCONFIRMED. */
+/* Defers all that asks to be staged, or answers it with CONSENSUS_UNCONFIRMED. */
 void pending_refuse_staged(struct consensus *c);
 void held_release(struct consensus *c);
 
@@ -762,7 +803,7 @@ const struct member *set_find(const struct consensus *c, uint32_t set, uint32_t 
 bool node_votes(const struct consensus *c, uint32_t node); /* at the head */
 /* Registered at the head and connected, or this node. */
 bool node_is_live(const struct consensus *c, uint32_t node);
-/* Live, not stuck or far behind, and not silent when it was its turn: it can make blocks. */
+/* Live, not stuck, distant or far behind, and not silent when it was its turn: it can make blocks. */
 bool node_is_ready(const struct consensus *c, uint32_t node);
 /* The link to it is; for an indirect node, all links of this one are. */
 bool node_is_metered(const struct consensus *c, uint32_t node);

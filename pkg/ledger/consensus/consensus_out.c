@@ -189,9 +189,15 @@ static bool is_in_sync(const struct consensus *c, uint32_t node)
            n->common_height >= n->overdue_height && (n->indirect || is_waited_for(c, n));
 }
 
-/* Up to where a quorum of the voters has the chain, so that the read index finds it. If no quorum is in sync:
- * up to where all of a majority's voters have it, and on any other side the head. */
-static uint64_t quorum_height(const struct consensus *c)
+/* Up to where the chain has enough copies. */
+struct copies {
+    uint64_t quorum; /* a quorum of the voters has it, so that the read index finds it */
+    /* The same, unless no quorum is in sync. Then all of a majority's voters have it, and on any other side
+     * it is the head. */
+    uint64_t expected;
+};
+
+static struct copies count_copies(const struct consensus *c)
 {
     uint64_t lacking[REGISTRY_MAX], side_height = c->head.height;
     uint32_t count = 0, in_sync = 0;
@@ -209,9 +215,11 @@ static uint64_t quorum_height(const struct consensus *c)
             side_height = MIN(side_height, height);
         }
     }
-    if (in_sync >= consensus_quorum(c))
-        return c->head.height - pace_least_of_quorum(c, lacking, count);
-    return c->majority ? side_height : c->head.height;
+    struct copies copies = {.quorum = c->head.height - pace_least_of_quorum(c, lacking, count)};
+    copies.expected = in_sync >= consensus_quorum(c) ? copies.quorum
+                      : c->majority                  ? side_height
+                                                     : c->head.height;
+    return copies;
 }
 
 static int64_t patience_us(const struct consensus *c)
@@ -333,13 +341,26 @@ bool answer_if_in_chain(struct consensus *c, const struct submitter *to)
     return true;
 }
 
-/* Returns whether it is answered. safe: up to where the chain has enough copies. */
-static bool waiting_answer(struct consensus *c, const struct waiting *w, uint64_t safe)
+enum outcome { OUTCOME_OPEN, OUTCOME_CONFIRMED, OUTCOME_UNCONFIRMED };
+
+static enum outcome outcome_of(const struct consensus *c, const struct waiting *w,
+                               const struct copies *copies)
 {
-    bool lacks_finality = w->staged && w->height > c->final_height && !stage_is_waived(c);
-    if (lacks_finality ? pace_quorum_is_live(c) && !is_overdue(c, w) : w->height > safe)
+    bool is_final = w->height <= c->final_height;
+    if (w->staged == TX_STAGED && !is_final && !stage_is_waived(c))
+        return pace_quorum_is_live(c) && !is_overdue(c, w) ? OUTCOME_OPEN : OUTCOME_UNCONFIRMED;
+    if (w->staged == TX_STAGED_OR_ALONE && !contact_is_alone(c) && !(is_final && w->height <= copies->quorum))
+        return llabs(c->now_us - w->since_us) < contact_patience_us(c) ? OUTCOME_OPEN : OUTCOME_UNCONFIRMED;
+    return w->height <= copies->expected ? OUTCOME_CONFIRMED : OUTCOME_OPEN;
+}
+
+/* Returns whether it is answered. */
+static bool waiting_answer(struct consensus *c, const struct waiting *w, const struct copies *copies)
+{
+    enum outcome outcome = outcome_of(c, w, copies);
+    if (outcome == OUTCOME_OPEN)
         return false;
-    if (lacks_finality)
+    if (outcome == OUTCOME_UNCONFIRMED)
         answer_rejected(c, w->token, w->tx_id, ERR_UNAVAILABLE, CONSENSUS_UNCONFIRMED);
     else if (w->code)
         answer_rejected(c, w->token, w->tx_id, w->code, w->text);
@@ -354,10 +375,11 @@ void answers_release(struct consensus *c)
     if (c->waiting_count == 0)
         return;
     note_overdue(c, &c->waiting[0]);
-    uint64_t safe = MIN(answers_safe_height(c), quorum_height(c));
+    struct copies copies = count_copies(c);
+    copies.expected = MIN(copies.expected, answers_safe_height(c));
     size_t kept = 0;
     for (size_t i = 0; i < c->waiting_count; i++)
-        if (!waiting_answer(c, &c->waiting[i], safe))
+        if (!waiting_answer(c, &c->waiting[i], &copies))
             c->waiting[kept++] = c->waiting[i];
     c->waiting_count = kept;
 }
@@ -365,6 +387,9 @@ void answers_release(struct consensus *c)
 /* While the head is not final, the rounds wake the node. */
 int64_t answers_wake(const struct consensus *c)
 {
-    int64_t due_us = c->waiting_count ? c->waiting[0].since_us + patience_us(c) : 0;
-    return due_us > c->now_us ? due_us : INT64_MAX;
+    if (!c->waiting_count)
+        return INT64_MAX;
+    int64_t overdue_us = c->waiting[0].since_us + patience_us(c);
+    int64_t given_up_us = c->waiting[0].since_us + contact_patience_us(c);
+    return overdue_us > c->now_us ? overdue_us : given_up_us > c->now_us ? given_up_us : INT64_MAX;
 }

@@ -104,7 +104,7 @@ int64_t stage_held_until(const struct consensus *c)
     return c->stage.blocks[i].since_us + timeout_us(c);
 }
 
-/* After one has expired, others' transactions get their turn. */
+/* After one has expired, unstaged transactions get their turn. */
 bool stage_is_possible(const struct consensus *c)
 {
     bool pauses = c->stage.failed_us && c->now_us < c->stage.failed_us + timeout_us(c);
@@ -234,14 +234,15 @@ static void send_to_voters(struct consensus *c, const struct block *block, bool 
             out_send(c, m->place, &(struct message){.type = MESSAGE_BLOCK, .block = (struct block *)block});
 }
 
-/* The pauses double. */
+/* The pauses double. In a full mesh every voter that has it helps out, since its producer may have died while
+ * sending it. */
 static void resend(struct consensus *c, const struct fork_node *candidate)
 {
     size_t i = index_of(c, candidate);
     struct staged *staged = &c->stage.blocks[i];
     const struct block *block = body_find(c, fork_node_block(candidate)->hash);
     if (i == c->stage.count || !block || c->now_us < staged->resend_us ||
-        !(staged->own || candidate == justified_node(c)))
+        !(staged->own || candidate == justified_node(c) || !spread_is_on(c)))
         return;
     staged->resend_us = c->now_us + (staged->expired ? timeout_us(c) : llabs(c->now_us - staged->since_us));
     send_to_voters(c, block, staged->expired);

@@ -166,6 +166,7 @@ void sync_peer_up(struct consensus *c, uint32_t node)
     memset(n->newest, 0, HASH_SIZE);
     memset(n->cast, 0, sizeof(n->cast));
     stage_peer_up(c);
+    distance_peer_up(c, node);
     if (n->indirect)
         return;
     c->recovery.since_us = c->now_us;

@@ -67,6 +67,8 @@ bool node_is_live(const struct consensus *c, uint32_t node)
 
 bool node_is_ready(const struct consensus *c, uint32_t node)
 {
+    if (node_is_distant(c, node))
+        return false;
     if (node == c->self)
         return !sync_is_behind(c, READY_BLOCKS);
     return c->nodes[node].up && !c->nodes[node].traits.stuck && c->nodes[node].silent_until_us <= c->now_us &&
@@ -274,14 +276,15 @@ static void level_reload(struct consensus *c)
 {
     struct state_object object;
     struct state_snapshot *snapshot = c->ops->snapshot_begin(c->store);
-    c->fine_since_us =
-        c->ops->get(snapshot, &upgrade_key, &object, NULL) ? INT64_MAX : upgrade_staged_since_us(&object);
+    bool is_set = !c->ops->get(snapshot, &upgrade_key, &object, NULL);
+    c->fine_since_us = is_set ? upgrade_staged_since_us(&object) : INT64_MAX;
+    c->level = is_set ? upgrade_level_of(&object) : 0;
     c->ops->snapshot_end(snapshot);
 }
 
 void level_follow(struct consensus *c, const struct block *block)
 {
-    if (c->fine_since_us == INT64_MAX && block_changes(block, upgrade_is_key))
+    if (c->level < PROGRAM_LEVEL && block_changes(block, upgrade_is_key))
         level_reload(c);
 }
 

@@ -88,8 +88,8 @@ static void put_staged(struct buf *out, const struct message *m)
     uint8_t bits[MESSAGE_TXS_MAX / 8] = {0};
     bool any = false;
     for (size_t i = 0; i < m->tx_count && i < MESSAGE_TXS_MAX; i++) {
-        bits[i / 8] |= (uint8_t)(m->txs[i]->staged << i % 8);
-        any |= m->txs[i]->staged;
+        bits[i / 8] |= (uint8_t)((m->txs[i]->staged != TX_UNSTAGED) << i % 8);
+        any |= m->txs[i]->staged != TX_UNSTAGED;
     }
     if (any)
         buf_append(out, bits, (m->tx_count + 7) / 8);
@@ -156,6 +156,9 @@ void message_encode(struct buf *out, const struct message *m)
     case MESSAGE_SHARE:
         put_share(out, &m->share);
         break;
+    case MESSAGE_DISTANCE:
+        wire_put_u32(out, m->round_trip_us);
+        break;
     }
 }
 
@@ -183,7 +186,8 @@ static bool get_staged(struct wire_reader *in, struct message *m)
             continue;
         if (i >= m->tx_count)
             return false;
-        m->txs[i]->staged = any = true;
+        m->txs[i]->staged = TX_STAGED;
+        any = true;
     }
     return any;
 }
@@ -329,6 +333,9 @@ static bool get_fields(struct wire_reader *in, struct message *m, struct err *er
         return true;
     case MESSAGE_SHARE:
         get_share(in, &m->share);
+        return true;
+    case MESSAGE_DISTANCE:
+        m->round_trip_us = wire_get_u32(in);
         return true;
     }
     return false;

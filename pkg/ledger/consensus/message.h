@@ -42,6 +42,7 @@ enum message_type {
     MESSAGE_END = 13,       /* that was the answer to your GET_CHAIN; this is my head */
     MESSAGE_AGAIN = 14,     /* I passed these on, and am the producer now: hand them over again */
     MESSAGE_SHARE = 15,     /* my share in a certificate */
+    MESSAGE_DISTANCE = 16,  /* this is my round trip to a quorum */
 };
 
 /* Only the fields of its type are set. */
@@ -75,6 +76,8 @@ struct message {
     uint64_t slot; /* TAKE, HANDOVER */
 
     struct vote_share share; /* SHARE */
+
+    uint32_t round_trip_us; /* DISTANCE */
 
     bool verified; /* message_verify held */
 };

@@ -8,6 +8,8 @@
 
 #define KEEPS_UP_BLOCKS 16
 #define POLL_MIN_US 1000
+#define STRICT_ROUND_TRIPS 4
+#define PATIENT_ROUND_TRIPS 24 /* a connection is silent for 16 before it is given up */
 
 void read_index_free(struct read_index *index)
 {
@@ -51,9 +53,7 @@ static int64_t next_number(struct read_index *index, int64_t now_us)
 void read_index_begin(struct read_index *index, struct read_waiter *waiter, struct read_demand demand,
                       int64_t now_us)
 {
-    struct read_queue *queue = &index->queues[demand.height ? READ_RESPONSES : READ_REQUESTS];
-    if (demand.strict)
-        queue = &index->queues[demand.height ? READ_STRICT_RESPONSES : READ_STRICT_REQUESTS];
+    struct read_queue *queue = &index->queues[2 * demand.mode + (demand.height != 0)];
     *waiter = (struct read_waiter){.number = next_number(index, now_us), .demand = demand};
     *(queue->first ? &queue->last->next : &queue->first) = waiter;
     queue->last = waiter;
@@ -118,7 +118,9 @@ static bool is_worth_waiting(const struct read_index *index, const struct read_w
 {
     if (waiter->demand.height && index->head.merging)
         return false;
-    if (waiter->demand.strict)
+    if (waiter->demand.mode == READ_PATIENT)
+        return !waiter->alone;
+    if (waiter->demand.mode == READ_STRICT)
         return index->voter_count >= needed_by(index, waiter);
     for (const struct read_voter *v = index->voters; v < index->voters + index->voter_count; v++)
         if (!is_satisfied_by(waiter, v) && v->in_sync && (v->keeps_up || !waiter->demand.height))
@@ -138,16 +140,31 @@ static void give_up_on_voters(struct read_index *index, const struct read_waiter
     index->recheck_us = READ_INDEX_REPEAT_US;
 }
 
+static int64_t deadline_us(const struct read_index *index, const struct read_waiter *waiter)
+{
+    switch (waiter->demand.mode) {
+    case READ_PATIENT:
+        return MIN(waiter->number + READ_INDEX_SEEKING_US + PATIENT_ROUND_TRIPS * index->distance_us,
+                   index->alone_us);
+    case READ_STRICT:
+        return waiter->number + READ_INDEX_PATIENCE_US + STRICT_ROUND_TRIPS * index->distance_us;
+    default:
+        return waiter->number + READ_INDEX_PATIENCE_US;
+    }
+}
+
 static void take_passed(struct read_index *index, struct read_queue *queue, int64_t now_us,
                         struct read_update *update)
 {
     struct read_waiter *earlier = update->passed, **end = &update->passed;
     for (struct read_waiter *waiter; (waiter = queue->first); end = &waiter->next) {
         waiter->confirmed = is_confirmed(index, waiter);
+        waiter->alone =
+            !waiter->confirmed && waiter->demand.mode == READ_PATIENT && now_us >= index->alone_us;
         bool waits = !waiter->confirmed && is_worth_waiting(index, waiter);
-        if (waits && now_us - waiter->number < READ_INDEX_PATIENCE_US)
+        if (waits && now_us < deadline_us(index, waiter))
             break;
-        if (waits && !waiter->demand.strict) {
+        if (waits && waiter->demand.mode == READ_LENIENT) {
             give_up_on_voters(index, waiter);
             update->timed_out = true;
         }
@@ -186,7 +203,7 @@ static int64_t next_question_us(const struct read_index *index)
 /* A slow link would carry many repetitions before the first answer. */
 static bool takes_metered_voters(const struct read_index *index, const struct read_waiter *first)
 {
-    if (!first->demand.strict || index->unmetered >= needed_by(index, first))
+    if (first->demand.mode != READ_STRICT || index->unmetered >= needed_by(index, first))
         return false;
     for (size_t i = index->unmetered; i < index->voter_count; i++)
         if (index->voters[i].confirmed >= index->asked_metered && !is_satisfied_by(first, &index->voters[i]))
@@ -222,6 +239,6 @@ struct read_update read_index_step(struct read_index *index, int64_t now_us)
     update.wake_us = next_question_us(index);
     for (const struct read_queue *q = index->queues; q < index->queues + READ_QUEUES; q++)
         if (q->first)
-            update.wake_us = MIN(update.wake_us, q->first->number + READ_INDEX_PATIENCE_US);
+            update.wake_us = MIN(update.wake_us, deadline_us(index, q->first));
     return update;
 }

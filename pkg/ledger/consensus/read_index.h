@@ -11,7 +11,8 @@
  * first.
  *
  * A *strict* waiter does not do with fewer voters. It fails instead, and only for its sake are voters behind
- * metered links asked.
+ * metered links asked. A *patient* waiter waits for a quorum too, even while none is connected, but passes
+ * as soon as this node goes on alone (contact.h).
  *
  * Waiters and questions are numbered by the monotonic clock, and an answer repeats its question's number. It
  * counts for all requests up to that number.
@@ -25,7 +26,8 @@
 #include "chain/tx.h"
 
 #define READ_INDEX_PATIENCE_US INT64_C(3000000)
-#define READ_INDEX_REPEAT_US INT64_C(50000)           /* a question, while somebody waits */
+#define READ_INDEX_SEEKING_US INT64_C(6000000) /* longer than it takes a node to find that it is cut off */
+#define READ_INDEX_REPEAT_US INT64_C(50000)    /* a question, while somebody waits */
 #define READ_INDEX_METERED_REPEAT_US INT64_C(1500000) /* the same, if no metered voter has answered it */
 #define READ_INDEX_RECHECK_MAX_US INT64_C(1000000)    /* between questions to voters that are not in sync */
 
@@ -35,9 +37,11 @@ struct read_head {
     bool merging; /* a reorg is not published yet, so acknowledged writes may be missing */
 };
 
+enum read_mode { READ_LENIENT, READ_PATIENT, READ_STRICT, READ_MODES };
+
 struct read_demand {
     uint64_t height; /* that a quorum must have; 0: it waits for the heads of a quorum */
-    bool strict;
+    enum read_mode mode;
     uint32_t others; /* so many other voters stand for the quorum; 0: it takes the quorum itself */
 };
 
@@ -47,6 +51,7 @@ struct read_waiter {
     int64_t number;
     struct read_demand demand;
     bool confirmed; /* it has passed with all that it demanded */
+    bool alone;     /* it is patient, and has passed without that since this node goes on alone */
 };
 
 struct read_queue {
@@ -65,14 +70,18 @@ struct read_voter {
     uint64_t overdue; /* a response has waited in vain for its copy of that block */
 };
 
-enum { READ_REQUESTS, READ_RESPONSES, READ_STRICT_REQUESTS, READ_STRICT_RESPONSES, READ_QUEUES };
+#define READ_QUEUES (2 * READ_MODES) /* for each mode, one of requests and one of responses */
 
 /* Zeroed, with `has` set, it has no voters. */
 struct read_index {
     /* Whether this node's chain has a block that is not above its head. */
     bool (*has)(void *arg, uint64_t height, const uint8_t hash[HASH_SIZE]);
     void *arg;
-    struct read_head head; /* this node's; the owner keeps it current */
+
+    /* The owner keeps these current. */
+    struct read_head head; /* this node's */
+    int64_t alone_us;      /* from when on this node goes on alone; INT64_MAX: it has a quorum */
+    int64_t distance_us;   /* the round trip to a quorum */
 
     struct read_voter *voters;
     size_t voter_count, unmetered;

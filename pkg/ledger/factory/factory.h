@@ -22,7 +22,7 @@ struct factory_item {
     int code;              /* 0: included; else why not */
     char *message;         /* of a rejection; owned */
     uint32_t first_output; /* of an included one: the index of its first output in the block */
-    bool staged;           /* as in struct tx */
+    enum tx_staging staged;
 };
 
 struct factory_batch {

@@ -74,6 +74,7 @@ static struct ledger *ledger_new(void)
     struct ledger *ledger = mem_zalloc(sizeof(*ledger));
     ledger->last = &ledger->first;
     ledger->asleep_until_us = INT64_MIN;
+    ledger->contact.attached_us = clock_mono_us();
     pthread_mutex_init(&ledger->lock, NULL);
     pthread_cond_init(&ledger->wake, NULL);
     pthread_cond_init(&ledger->switched, NULL);

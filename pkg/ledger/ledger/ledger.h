@@ -177,6 +177,8 @@ struct ledger_peer_ops {
     bool (*says_program)(void *arg, const uint8_t *key);
     /* A frame of PEER_CHANNEL_SYNC; by any thread. */
     void (*send_sync)(void *arg, const uint8_t *key, const void *bytes, size_t len);
+    /* As peers_resumed_us (peer/pause.h); by any thread. NULL: it never pauses. */
+    int64_t (*resumed_us)(void *arg);
 };
 void ledger_attach_peers(struct ledger *ledger, const struct ledger_peer_ops *ops); /* NULL: detaches */
 

@@ -24,6 +24,7 @@
 
 #include <assert.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define SLEEP_MIN_US 1000
 #define SWITCH_WAIT_US (200 * 1000)
@@ -45,6 +46,7 @@ static void step(struct ledger *ledger, struct consensus_event *event, struct co
         ledger_clock_follow(ledger, consensus_head(ledger->core)->time_us);
     event->now_us = ledger_wall_us(ledger);
     event->steady_us = clock_mono_us();
+    event->resumed_us = ledger->only_member ? 0 : ledger_resumed_us(ledger);
     event->majority = atomic_load(&ledger->majority);
     if (consensus_step(ledger->core, event, update, &err) < 0)
         log_error("ledger", "%s", err.message);
@@ -100,6 +102,7 @@ static void publish(struct ledger *ledger)
     uint64_t final_height = consensus_final_height(ledger->core);
     if (final_height != atomic_load_explicit(&ledger->final_height, memory_order_relaxed))
         ledger_write_final(ledger, final_height);
+    ledger->members_changed |= ledger_contact_publish(ledger);
     uint32_t returning = atomic_load(&ledger->majority) ? consensus_returning_voters(ledger->core) : 0;
     if (ledger->members_changed || returning != ledger->returning_voters) {
         ledger->members_changed = false;
@@ -208,6 +211,7 @@ static void do_work(struct ledger *ledger, struct work *work)
         if (ledger_refuse(ledger, work))
             return;
         submission_begin(ledger, work);
+        ledger_contact_stage(ledger, work->tx);
         event.type = CONSENSUS_SUBMIT;
         event.tx = work->tx;
         event.token = work;
@@ -261,6 +265,9 @@ static void do_work(struct ledger *ledger, struct work *work)
         handle(ledger, &event);
         free(work->proof);
         break;
+    case WORK_TICK:
+        ledger->core_wake_us = 0;
+        break;
     case WORK_CALL:
         work->call(ledger, work->arg);
         return; /* the caller's */
@@ -270,12 +277,17 @@ static void do_work(struct ledger *ledger, struct work *work)
 
 /* ---- one round ---- */
 
+static bool is_tick_due(struct ledger *ledger)
+{
+    return consensus_pending(ledger->core) || ledger->core_wake_us <= ledger_clock_us(ledger) ||
+           ledger_contact_wake_us(ledger) <= clock_mono_us();
+}
+
 /* Makes and commits blocks until the core has nothing pending, or not the turn. */
 static void make_blocks(struct ledger *ledger)
 {
     bool progress = true;
-    while (progress && !atomic_load(&ledger->stalled) &&
-           (consensus_pending(ledger->core) || ledger->core_wake_us <= ledger_clock_us(ledger)))
+    while (progress && !atomic_load(&ledger->stalled) && is_tick_due(ledger))
         progress = handle(ledger, &(struct consensus_event){.type = CONSENSUS_TICK});
 }
 
@@ -288,6 +300,7 @@ static int64_t next_deadline(struct ledger *ledger)
         ledger->recovering != consensus_is_recovering(ledger->core)) /* for the next round */
         deadline = now;
     read_barriers_follow_head(ledger); /* a reorg may have been published */
+    deadline = MIN(deadline, ledger_contact_wake_us(ledger));
     int64_t confirm_us = ledger_confirmations_check(ledger);
     deadline = confirm_us < deadline ? confirm_us : deadline;
     int64_t busy_until = ledger->any_busy ? ledger_members_check_busy(ledger) : INT64_MAX;
@@ -485,6 +498,16 @@ void ledger_nudge(struct ledger *ledger)
 {
     pthread_mutex_lock(&ledger->lock);
     bool wake = !ledger->in_round && deadline(ledger) < ledger->asleep_until_us;
+    pthread_mutex_unlock(&ledger->lock);
+    if (wake)
+        pthread_cond_signal(&ledger->wake);
+}
+
+void ledger_wake_core(struct ledger *ledger)
+{
+    pthread_mutex_lock(&ledger->lock);
+    struct work *work = ledger->stopping ? NULL : mem_dup(&(struct work){.type = WORK_TICK}, sizeof(*work));
+    bool wake = work && append(ledger, work);
     pthread_mutex_unlock(&ledger->lock);
     if (wake)
         pthread_cond_signal(&ledger->wake);

@@ -29,6 +29,7 @@
 #include "consensus/consensus.h"
 #include "ledger/coalescer.h"
 #include "ledger/known_signed.h"
+#include "ledger/contact.h"
 #include "ledger/ledger.h"
 #include "ledger/marks.h"
 #include "ledger/node_key.h"
@@ -58,6 +59,7 @@ enum work_type {
     WORK_ADVICE,
     WORK_MESSAGE,
     WORK_EVALUATED,
+    WORK_TICK,
     WORK_CALL
 };
 
@@ -145,6 +147,22 @@ struct abandoned {
     uint64_t orphan; /* the number of the newest one that came of it */
 };
 
+struct ledger_staging {
+    ledger_staging_fn fn;
+    void *arg;
+};
+
+/* Times are monotonic. */
+struct ledger_contact {
+    _Atomic int64_t attached_us; /* when the peers were attached, or else the ledger was opened */
+    _Atomic int64_t deadline_us, distance_us; /* the core's, as of its last step */
+    _Atomic int64_t cut_off_us;               /* when it was last seen to be cut off; 0: never */
+
+    /* Belong to the owner of the core. */
+    enum contact announced; /* to subscribers */
+    struct ledger_staging staging;
+};
+
 struct ledger_merging;
 struct read_barriers;
 struct sync_frame;
@@ -163,6 +181,7 @@ struct ledger {
     struct ledger_merging *merging;
     struct read_barriers *barriers;
     struct vdf_worker *vdf;
+    struct ledger_contact contact;
 
     /* Guards what follows; held for moments only, never during a step or a callback. */
     pthread_mutex_t lock;
@@ -286,11 +305,22 @@ void ledger_clock_stepped(struct ledger *ledger);
 /* Sets it by the head, where this node is the only member. */
 void ledger_clock_follow(struct ledger *ledger, int64_t head_time_us);
 
+/* ledger_contact.c; any thread. As in struct consensus_event; and consensus_contact_deadline_us, but also
+ * after a pause that the core has not noticed yet. */
+int64_t ledger_resumed_us(struct ledger *ledger);
+int64_t ledger_contact_deadline_us(struct ledger *ledger);
+/* The caller has the core. publish returns whether the contact has changed; wake when it will by itself. */
+bool ledger_contact_publish(struct ledger *ledger);
+int64_t ledger_contact_wake_us(const struct ledger *ledger);
+void ledger_contact_stage(struct ledger *ledger, struct tx *tx);
+
 /* ledger_core.c */
 int ledger_core_start(struct ledger *ledger, struct err *err);
 void ledger_core_stop(struct ledger *ledger);
 /* The ledger's thread looks at its deadlines again. */
 void ledger_nudge(struct ledger *ledger);
+/* The core makes a step soon. Any thread, also in a callback. */
+void ledger_wake_core(struct ledger *ledger);
 /* Leaves work, or a list of it, to who has the core, or to the ledger's thread. */
 void ledger_enqueue(struct ledger *ledger, struct work *list);
 /* Does a round with the work on this thread when the core is free, or leaves it to who has it. */
@@ -311,6 +341,8 @@ int ledger_place_of_tx(void *store, const uint8_t id[TX_ID_SIZE], uint64_t *heig
 /* ledger_write.c; the caller has the core. */
 bool ledger_write(struct ledger *ledger, const struct consensus_persist *persist);
 void ledger_write_init(struct ledger *ledger);
+/* Whether the object says who belongs to the cluster, or what they can. */
+bool ledger_is_about_members(const struct resource_key *key);
 /* Finds the orphans that were not there before. */
 void ledger_note_orphans(struct ledger *ledger);
 /* Whether the store still has to be told that blocks are final. */
@@ -437,6 +469,7 @@ void read_barriers_free(struct read_barriers *barriers);
 /* The caller has the core. follow_head: when requests can see the head, and before peers hear of it. */
 void read_barriers_follow_voters(struct ledger *ledger);
 void read_barriers_follow_head(struct ledger *ledger);
+void read_barriers_follow_contact(struct ledger *ledger);
 /* A GET_HEAD or a HEAD; any thread. */
 void read_barriers_receive(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE],
                            const struct sync_frame *frame);

@@ -4,6 +4,7 @@
  */
 #include "ledger/ledger_internal.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "ledger/indirect.h"
 #include "ledger/metered.h"
@@ -16,8 +17,10 @@
 void ledger_attach_peers(struct ledger *ledger, const struct ledger_peer_ops *ops)
 {
     pthread_rwlock_wrlock(&ledger->ops_lock);
-    if (ops)
+    if (ops) {
         ledger->ops_copy = *ops;
+        atomic_store(&ledger->contact.attached_us, clock_mono_us());
+    }
     ledger->ops = ops ? &ledger->ops_copy : NULL;
     ledger->has_peers = ops != NULL;
     pthread_rwlock_unlock(&ledger->ops_lock);

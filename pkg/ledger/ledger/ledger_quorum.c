@@ -102,7 +102,13 @@ struct ledger_reach ledger_reach(struct ledger *ledger)
 
 void ledger_set_majority(struct ledger *ledger, bool majority)
 {
-    atomic_store(&ledger->majority, majority);
+    if (atomic_exchange(&ledger->majority, majority) != majority)
+        ledger_wake_core(ledger);
+}
+
+bool ledger_has_majority_without_quorum(const struct ledger *ledger)
+{
+    return atomic_load(&ledger->majority);
 }
 
 /* ---- who has a transaction ---- */

@@ -380,10 +380,8 @@ bool ledger_refuse(struct ledger *ledger, struct work *submission)
 
 /* ---- writing ---- */
 
-/* Whether it changes who belongs to the cluster, or what they can. */
-static bool is_about_members(const struct state_change *change)
+bool ledger_is_about_members(const struct resource_key *key)
 {
-    const struct resource_key *key = &change->object.key;
     return *key->group && (registry_is_key(key) || upgrade_is_key(key) || committee_is_key(key));
 }
 
@@ -411,7 +409,7 @@ static int write_block(struct ledger *ledger, const struct consensus_persist *pe
         ledger_merging_expect(ledger);
     ledger_note_height(ledger, persist->state.height);
     for (size_t i = 0; i < persist->state.change_count; i++)
-        ledger->members_changed |= is_about_members(&persist->state.changes[i]);
+        ledger->members_changed |= ledger_is_about_members(&persist->state.changes[i].object.key);
     ledger->members_changed |= ledger->unsaid;
     ledger->unsaid = false;
     tell(ledger, &persist->state);
@@ -421,7 +419,7 @@ static int write_block(struct ledger *ledger, const struct consensus_persist *pe
 static void on_undone(void *arg, const struct state_change *change)
 {
     struct ledger *ledger = arg;
-    ledger->members_changed |= is_about_members(change);
+    ledger->members_changed |= ledger_is_about_members(&change->object.key);
     ledger_mark_undone(ledger, change);
 }
 

@@ -26,6 +26,7 @@ struct ledger_reach ledger_reach(struct ledger *ledger);
 /* Whether this side has no quorum, but is the majority by a witness or a taint. Its branch then prevails in
  * the merge, from PROGRAM_LEVEL_MAJORITY on. Takes no lock; any thread. */
 void ledger_set_majority(struct ledger *ledger, bool majority);
+bool ledger_has_majority_without_quorum(const struct ledger *ledger);
 
 /* Whether a staged transaction (struct tx) was given up for want of a quorum. It may still take effect. */
 bool ledger_is_unconfirmed(const struct ledger_result *result);

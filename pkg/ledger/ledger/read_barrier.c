@@ -2,7 +2,7 @@
  * Connects the read index to the peers, the chain and a timer. See read_barrier.h.
  *
  * It does not need the core, so a question is answered, and a barrier passes, while a disk is busy or hangs.
- * The timer's thread starts with the first other voter.
+ * The timer's thread starts when it is first needed.
  */
 #include "ledger/read_barrier.h"
 
@@ -59,10 +59,26 @@ static void send_frame(struct ledger *ledger, const uint8_t *keys, size_t count,
     pthread_rwlock_unlock(&ledger->ops_lock);
 }
 
+static int64_t on_timer(void *arg);
+
+/* The lock is held. */
+static void wake_timer(struct read_barriers *b)
+{
+    if (b->timer_started) {
+        worker_wake(&b->timer);
+        return;
+    }
+    b->timer_started = true;
+    worker_init(&b->timer, on_timer, b);
+    worker_start(&b->timer, "read-index");
+}
+
 /* Steps the index, releases the lock, and carries out the update. Returns when the timer is due. */
 static int64_t step_and_unlock(struct read_barriers *b)
 {
     buf_auto struct buf keys = BUF_INIT;
+    b->index.alone_us = ledger_contact_deadline_us(b->ledger);
+    b->index.distance_us = atomic_load(&b->ledger->contact.distance_us);
     struct read_update update = read_index_step(&b->index, clock_mono_us());
     size_t askable = update.to_metered ? b->index.voter_count : b->index.unmetered;
     for (size_t i = 0; update.question && i < askable; i++)
@@ -70,7 +86,7 @@ static int64_t step_and_unlock(struct read_barriers *b)
             buf_append(&keys, b->index.voters[i].key, TX_KEY_SIZE);
     if (update.wake_us < b->timer_us) {
         b->timer_us = update.wake_us;
-        worker_wake(&b->timer);
+        wake_timer(b);
     }
     int64_t timer_us = b->timer_us;
     pthread_mutex_unlock(&b->lock);
@@ -106,11 +122,6 @@ static void set_voters(struct read_barriers *b, const struct buf *keys, size_t u
     pthread_mutex_lock(&b->lock);
     read_index_set_voters(&b->index, (const void *)keys->data, keys->len / TX_KEY_SIZE, unmetered, needed);
     atomic_store(&b->has_voters, unmetered > 0);
-    if (keys->len && !b->timer_started) {
-        b->timer_started = true;
-        worker_init(&b->timer, on_timer, b);
-        worker_start(&b->timer, "read-index");
-    }
     step_and_unlock(b);
 }
 
@@ -156,6 +167,12 @@ void read_barriers_follow_head(struct ledger *ledger)
     step_and_unlock(b);
 }
 
+void read_barriers_follow_contact(struct ledger *ledger)
+{
+    pthread_mutex_lock(&ledger->barriers->lock);
+    step_and_unlock(ledger->barriers);
+}
+
 void read_barriers_receive(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE],
                            const struct sync_frame *frame)
 {
@@ -193,7 +210,7 @@ bool ledger_needs_barrier(const struct ledger *ledger)
 
 static void add_waiter(struct read_barriers *b, struct ledger_barrier *barrier, uint64_t height)
 {
-    const struct read_demand demand = {height, barrier->strict, barrier->others};
+    const struct read_demand demand = {height, barrier->mode, barrier->others};
     pthread_mutex_lock(&b->lock);
     read_index_begin(&b->index, &barrier->waiter, demand, clock_mono_us());
     step_and_unlock(b);

@@ -11,15 +11,15 @@
 struct ledger_barrier {
     struct read_waiter waiter;
     void (*passed)(struct ledger_barrier *barrier);
-    bool strict;     /* as in struct read_demand, ... */
-    uint32_t others; /* ... and so is this */
+    enum read_mode mode; /* as in struct read_demand, ... */
+    uint32_t others;     /* ... and so is this */
 };
 
-/* False: there is no other voter to ask, so a barrier that is not strict would pass at once. Takes no lock;
+/* False: there is no other voter to ask, so a lenient barrier would pass at once. Takes no lock;
  * any thread. */
 bool ledger_needs_barrier(const struct ledger *ledger);
 
-/* Calls barrier->passed once, within READ_INDEX_PATIENCE_US, perhaps before it returns. It runs on any
+/* Calls barrier->passed once, within the time that its mode allows, perhaps before it returns. It runs on any
  * thread, and must not block. Any thread. */
 void ledger_barrier_begin(struct ledger *ledger, struct ledger_barrier *barrier);
 

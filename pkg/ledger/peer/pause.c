@@ -1,6 +1,7 @@
 /* See pause.h. */
 #include "peer/pause.h"
 
+#include "base/clock.h"
 #include "peer/peer_internal.h"
 
 #include <time.h>
@@ -30,6 +31,8 @@ void pause_expect(struct pause *pause, int64_t wait_us)
 {
     int64_t now_us = since_boot_us();
     int64_t late_us = going_on(pause, now_us);
+    if (late_us)
+        atomic_store(&pause->resumed_us, clock_mono_us());
     if (late_us > recent(pause, now_us)) {
         atomic_store(&pause->length_us, late_us);
         atomic_store(&pause->ended_us, now_us);
@@ -44,4 +47,9 @@ int64_t peers_pause_us(struct peers *peers)
         going_on(&peers->pause, now_us); /* first: that thread notes it before it is due no more */
     int64_t over_us = recent(&peers->pause, now_us);
     return late_us > over_us ? late_us : over_us;
+}
+
+int64_t peers_resumed_us(struct peers *peers)
+{
+    return going_on(&peers->pause, since_boot_us()) ? clock_mono_us() : atomic_load(&peers->pause.resumed_us);
 }

@@ -36,6 +36,8 @@
     8 /* a node tells its head when it is asked; in force for each that has this level */
 #define PROGRAM_LEVEL_MAJORITY 8 /* blocks may have BLOCK_MAJORITY, which the fork choice prefers */
 #define PROGRAM_LEVEL_STAGED 8   /* blocks may have BLOCK_STAGED, and rounds are fine (consensus/round.h) */
+#define PROGRAM_LEVEL_FINAL 9    /* with a quorum, the writes of all clients are staged */
+#define PROGRAM_LEVEL_DISTANCE 9 /* voters that are far from a quorum produce no blocks */
 #define PROGRAM_VERSION_MAX 32
 #define PROGRAM_KINDS_MAX 2048
 

@@ -55,13 +55,15 @@ enum cluster_mutation {
     MUTATE_IMPATIENT,      /* all vote by the clock, whether the votes of the round before have come or not */
     MUTATE_EARLY_LEVEL,    /* the upgrade is finished while nodes run the program before */
     MUTATE_NO_CLAIM,       /* a majority by the witness does not say so in its blocks */
-    MUTATE_UNSTAGED,       /* programs' writes are handled like those of people */
+    MUTATE_UNSTAGED,       /* programs' writes are not staged */
     MUTATE_SHOW_STAGED,    /* whoever sends a staged block claims to have applied it */
     MUTATE_LOCAL_READ,     /* a read asks no other node */
     MUTATE_NO_RECOVERY,    /* a node whose store was replaced votes at once */
     MUTATE_SILENT_DISK,    /* a node does not report that its disk stalls or fails */
     MUTATE_OWN_CLOCK,      /* each node goes by its host's clock */
     MUTATE_NO_EVICTION,    /* all blocks that are not final stay in memory */
+    MUTATE_HASTY,          /* a node that has just started takes itself for cut off */
+    MUTATE_NEVER_FINAL,    /* people's writes are not staged, although there is a quorum */
 };
 
 /* The core of a program: this one's, or that of an earlier release (mixed.sh). */
@@ -91,7 +93,7 @@ struct cluster_options {
     bool aggregates;    /* votes for certificates are added up */
     bool lost;          /* half of the nodes declare one of the others lost */
     bool witness;       /* one half is the majority by a witness, and the other one writes more */
-    bool programs;      /* half of the writes are staged, once the level allows that; clients read too */
+    bool programs;      /* most writes are staged, once the level allows that; clients read too */
     bool back;          /* all clocks are set back by hours, and right again */
     bool hosts;         /* disks stall, fail or lose their data, clocks jump, and nodes are dead for long */
     bool deep;          /* branches part long after the last final block */
@@ -117,10 +119,10 @@ struct cluster_submission {
     uint64_t height; /* as answered */
     enum cluster_fate fate;
     int code;
-    bool must_fail;  /* it breaks a rule whatever the state is */
-    bool staged;     /* it is a program's */
-    bool reported;   /* a node has recorded that it does not hold after a switch */
-    uint32_t replay; /* the submission that this one is the same as, or the rebased form of */
+    bool must_fail;         /* it breaks a rule whatever the state is */
+    enum tx_staging staged; /* TX_STAGED: it is a program's; TX_STAGED_OR_ALONE: a person's */
+    bool reported;          /* a node has recorded that it does not hold after a switch */
+    uint32_t replay;        /* the submission that this one is the same as, or the rebased form of */
 };
 
 struct cluster_place {
@@ -163,6 +165,8 @@ struct cluster_node {
     bool replaced;       /* by one with a new key */
     bool asks_from_head; /* as cluster_ask.c has it */
     uint32_t incarnation;
+    int64_t started;
+    int64_t alone; /* when it last went on without a quorum (consensus/contact.h) */
     int64_t skew, set_back_us;
     struct {
         bool sick;  /* it has no clients */
@@ -264,7 +268,8 @@ struct cluster_stats {
     uint64_t submitted, included, rejected, lost, messages, bytes, blocks, crashes, switches, orphans;
     uint64_t replayed, reported, write_failures, connections, blames, joins, leaves, lies, seeds;
     uint64_t upgrades, ways_back;
-    uint64_t staged, reads; /* of programs, that have succeeded */
+    uint64_t staged, reads; /* that a quorum has confirmed */
+    uint64_t warned;        /* people's writes that a node has answered alone */
     uint64_t late;          /* refused, and in the chain in the end */
     int64_t converged_us, answer_us_max, answer_us_sum;
 };
@@ -379,7 +384,9 @@ void cluster_tx_sign(const struct cluster_node *node, struct tx *tx);
 
 /* Programs. */
 bool cluster_may_stage(const struct cluster_world *w, struct cluster_node *node);
-void cluster_programs_acknowledged(struct cluster_world *w, const struct cluster_node *node, uint64_t height);
+void cluster_programs_answered(struct cluster_world *w, const struct cluster_node *node,
+                               const struct cluster_submission *s);
+void cluster_programs_stepped(const struct cluster_world *w, struct cluster_node *node, int64_t steady_us);
 void cluster_programs_applied(struct cluster_world *w, const struct cluster_node *node); /* its head */
 void cluster_programs_settled(struct cluster_world *w);
 void cluster_read(struct cluster_world *w, struct cluster_node *node);

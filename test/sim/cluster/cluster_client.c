@@ -6,7 +6,8 @@
 #include <assert.h>
 #include <sodium.h>
 
-#define ANSWER_BOUND_US 7000000 /* silence is noticed, a slot passes, and turns */
+#define ANSWER_BOUND_US 7000000   /* silence is noticed, a slot passes, and turns */
+#define SEEKING_BOUND_US 15000000 /* in addition, for a write that waits for a quorum */
 
 uint32_t cluster_submission_find(const struct cluster_world *w, const uint8_t tx_id[TX_ID_SIZE])
 {
@@ -125,19 +126,21 @@ uint32_t cluster_submit_tx(struct cluster_world *w, struct cluster_node *node, s
     if (replay == CLUSTER_NONE)
         bytemap_set(&w->by_id, w->ids[index], TX_ID_SIZE, index);
     w->stats.submitted++;
-    tx->staged &= w->o.mutation != MUTATE_UNSTAGED;
+    bool seeks = tx->staged == TX_STAGED_OR_ALONE;
+    if (w->o.mutation == (seeks ? MUTATE_NEVER_FINAL : MUTATE_UNSTAGED))
+        tx->staged = TX_UNSTAGED;
     cluster_trace(w, "node %u is given transaction %u %s: %s %s%s", node->id, index, cluster_short(tx->id),
                   tx->verb, tx->outputs[0].key.name,
                   must_fail   ? ", which must fail"
                   : s->staged ? ", staged"
                               : "");
-    cluster_at(w, w->o.slowness * ANSWER_BOUND_US,
+    cluster_at(w, w->o.slowness * ANSWER_BOUND_US + (seeks ? SEEKING_BOUND_US : 0),
                (struct cluster_event){.type = EVENT_DEADLINE, .stamp = index});
     cluster_node_submit(w, node, tx, (void *)(uintptr_t)(2 * (uintptr_t)index + 1));
     return index;
 }
 
-static uint32_t submit_new(struct cluster_world *w, struct cluster_node *node, bool staged)
+static uint32_t submit_new(struct cluster_world *w, struct cluster_node *node, enum tx_staging staged)
 {
     char name[32];
     snprintf(name, sizeof(name), "o%ju", (uintmax_t)w->nonce);
@@ -149,12 +152,12 @@ static uint32_t submit_new(struct cluster_world *w, struct cluster_node *node, b
 
 uint32_t cluster_submit_create(struct cluster_world *w, struct cluster_node *node)
 {
-    return submit_new(w, node, false);
+    return submit_new(w, node, TX_UNSTAGED);
 }
 
 uint32_t cluster_submit_staged(struct cluster_world *w, struct cluster_node *node)
 {
-    return submit_new(w, node, true);
+    return submit_new(w, node, TX_STAGED);
 }
 
 /* A transaction that any node has taken before, once more, as one who got no answer does. */
@@ -210,7 +213,7 @@ uint32_t cluster_submit(struct cluster_world *w, struct cluster_node *node)
     } else if (what < 45) {
         tx = change(w, node, what < 36 ? TX_OUTPUT_PUT : TX_OUTPUT_DELETE);
     }
-    bool staged = cluster_may_stage(w, node) && cluster_draw(w, 2);
+    enum tx_staging staged = cluster_may_stage(w, node) ? cluster_draw(w, 3) : TX_UNSTAGED;
     if (!tx)
         return submit_new(w, node, staged);
     tx->staged = staged;
@@ -240,6 +243,7 @@ void cluster_answer(struct cluster_world *w, struct cluster_node *node, const st
         w->stats.answer_us_max = took;
     if (answer->code) {
         w->stats.rejected++;
+        cluster_programs_answered(w, node, s);
         return;
     }
     w->stats.included++;
@@ -248,6 +252,6 @@ void cluster_answer(struct cluster_world *w, struct cluster_node *node, const st
     cluster_check_answer(w, node, answer);
     if (!s->staged || w->failed)
         return;
-    cluster_programs_acknowledged(w, node, answer->height);
+    cluster_programs_answered(w, node, s);
     cluster_read(w, &w->nodes[cluster_draw(w, w->o.nodes)]); /* at once, and through any node */
 }

@@ -21,7 +21,7 @@ static const char *const mutations[] = {
     "deaf",         "forged-votes", "lose-votes",     "old-record",    "no-index",    "rotten-state",
     "stuck-branch", "lose-tx",      "restless",       "ask-again",     "impatient",   "early-level",
     "no-claim",     "unstaged",     "show-staged",    "local-read",    "no-recovery", "silent-disk",
-    "own-clock",    "no-eviction",
+    "own-clock",    "no-eviction",  "hasty",          "never-final",
 };
 
 struct arguments {
@@ -232,6 +232,7 @@ static void total_add(struct cluster_stats *total, const struct cluster_stats *s
     total->late += s->late;
     total->staged += s->staged;
     total->reads += s->reads;
+    total->warned += s->warned;
     total->answer_us_sum += s->answer_us_sum;
     if (s->answer_us_max > total->answer_us_max)
         total->answer_us_max = s->answer_us_max;
@@ -252,7 +253,8 @@ static void total_print(const struct cluster_stats *t, uint64_t worlds)
     if (t->upgrades)
         printf("%ju upgrades of a node, %ju ways back\n", (uintmax_t)t->upgrades, (uintmax_t)t->ways_back);
     if (t->staged)
-        printf("programs: %ju writes, %ju reads\n", (uintmax_t)t->staged, (uintmax_t)t->reads);
+        printf("%ju final writes, %ju confirmed reads, %ju writes with a warning\n", (uintmax_t)t->staged,
+               (uintmax_t)t->reads, (uintmax_t)t->warned);
     uint64_t answered = t->included + t->rejected;
     printf("%ju refused transactions are in the chain: a part that was cut off had included them\n",
            (uintmax_t)t->late);

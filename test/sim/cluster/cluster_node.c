@@ -200,6 +200,7 @@ static void step(struct cluster_world *w, struct cluster_node *node, struct cons
     struct err err = {0};
     event->now_us = cluster_local_time(w, node);
     event->steady_us = steady_time(w);
+    event->resumed_us = w->o.mutation == MUTATE_HASTY ? 0 : node->started - CLUSTER_BEGINNING_US;
     event->majority = node->majority && w->o.mutation != MUTATE_NO_CLAIM;
     int64_t began = w->o.verify_each ? cpu_ns() : 0;
     int rc = node->program->step(node->core, event, &update, &err);
@@ -207,6 +208,7 @@ static void step(struct cluster_world *w, struct cluster_node *node, struct cons
         node->cpu_ns += cpu_ns() - began;
     if (rc)
         cluster_fail(w, "the core of node %u fails: %s", node->id, err.message);
+    cluster_programs_stepped(w, node, event->steady_us);
     sends_do(w, node, &update);
     if (update.persist && node->writing)
         cluster_fail(w, "node %u asks for a second write while one is under way", node->id);
@@ -549,6 +551,7 @@ void cluster_node_start(struct cluster_world *w, struct cluster_node *node)
         options.settings.resident_blocks = 0;
     struct err err;
     node->up = true;
+    node->started = w->now;
     cluster_trace(w, "node %u starts at block %zu", node->id, node->store.count - 1);
     if (node->program->new (&node->core, &options, &err) != 0) {
         cluster_fail(w, "node %u cannot start: %s", node->id, err.message);

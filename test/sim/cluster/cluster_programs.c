@@ -1,15 +1,19 @@
 /*
  * Programs: clients whose writes are staged, and whose reads pass a strict read index. Their history has to
- * be linearizable, and no node may show a write of theirs that does not stay.
+ * be linearizable, and no node may show a write of theirs that does not stay. People's writes are part of
+ * that history, unless their node was cut off and has warned them.
  */
 #include "cluster.h"
 
 #include "chain/wire.h"
+#include "consensus/contact.h"
 #include "consensus/holders.h"
 #include "validator/upgrade.h"
 
 #define GET_HEAD 0xf0 /* no message of the core begins so */
 #define HEAD 0xf1
+
+#define TRYING_US 5000000 /* after a start */
 
 struct cluster_read {
     struct read_waiter waiter;
@@ -59,19 +63,40 @@ static bool quorum_holds(const struct cluster_node *node, uint64_t height)
     return holders >= consensus_quorum(node->core) || height <= consensus_quorum_final_height(node->core);
 }
 
-void cluster_programs_acknowledged(struct cluster_world *w, const struct cluster_node *node, uint64_t height)
+static void check_acknowledged(struct cluster_world *w, const struct cluster_node *node,
+                               const struct cluster_submission *s)
 {
+    uint64_t height = s->height;
     w->stats.staged++;
     if (node->liar || node->majority)
         return;
     if (height > consensus_final_height(node->core))
-        cluster_fail(w, "a program's write is acknowledged before it is final: block %ju of node %u",
-                     (uintmax_t)height, node->id);
-    if (height > w->acknowledged.height && quorum_holds(node, height))
+        cluster_fail(w, "%s's write is acknowledged before it is final: block %ju of node %u",
+                     s->staged == TX_STAGED ? "a program" : "a person", (uintmax_t)height, node->id);
+    if (height > w->acknowledged.height && (s->staged != TX_STAGED || quorum_holds(node, height)))
         w->acknowledged = place_at(node, height);
     for (uint32_t i = 0; i < w->o.nodes; i++) /* a pause would hide a lag */
         if (i != node->id)
             cluster_read(w, &w->nodes[i]);
+}
+
+void cluster_programs_stepped(const struct cluster_world *w, struct cluster_node *node, int64_t steady_us)
+{
+    enum contact contact =
+        w->o.programs ? contact_at(consensus_contact_deadline_us(node->core), steady_us) : CONTACT_QUORUM;
+    if (contact == CONTACT_CUT_OFF || contact == CONTACT_WAIVED)
+        node->alone = w->now;
+}
+
+void cluster_programs_answered(struct cluster_world *w, const struct cluster_node *node,
+                               const struct cluster_submission *s)
+{
+    bool is_persons = s->staged == TX_STAGED_OR_ALONE, warns = is_persons && node->alone >= s->submitted;
+    w->stats.warned += warns;
+    if (warns && !w->had_majority && node->alone < node->started + TRYING_US)
+        cluster_fail(w, "a node goes on alone before it has tried to reach the others: node %u", node->id);
+    if (!warns && s->staged && !s->code)
+        check_acknowledged(w, node, s);
 }
 
 void cluster_programs_applied(struct cluster_world *w, const struct cluster_node *node)
@@ -79,7 +104,7 @@ void cluster_programs_applied(struct cluster_world *w, const struct cluster_node
     const struct block *block = chain_store_head(&node->store);
     for (uint32_t i = 0; is_guaranteed(w) && i < block->header.tx_count; i++) {
         uint32_t index = cluster_submission_find(w, block->txs[i]->id);
-        if (index != CLUSTER_NONE && w->submissions[index].staged) {
+        if (index != CLUSTER_NONE && w->submissions[index].staged == TX_STAGED) {
             const struct cluster_place place = place_at(node, block->header.height);
             buf_append(&w->shown, &place, sizeof(place));
             return;
@@ -96,7 +121,7 @@ void cluster_programs_settled(struct cluster_world *w)
                          (uintmax_t)shown[i].height, cluster_short(shown[i].hash));
     for (uint32_t i = 0; is_guaranteed(w) && i < w->submission_count; i++) {
         const struct cluster_submission *s = &w->submissions[i];
-        if (s->staged && s->code == ERR_STALE && cluster_has_tx(&w->nodes[0], s->tx_id))
+        if (s->staged == TX_STAGED && s->code == ERR_STALE && cluster_has_tx(&w->nodes[0], s->tx_id))
             cluster_fail(w, "a program's write has had a conflict, and is in the chain: %u", i);
     }
 }
@@ -187,7 +212,7 @@ void cluster_read(struct cluster_world *w, struct cluster_node *node)
     node->reads.has = chain_has;
     node->reads.arg = node;
     node->read_count++;
-    read_index_begin(&node->reads, &read->waiter, (struct read_demand){.strict = true}, w->now);
+    read_index_begin(&node->reads, &read->waiter, (struct read_demand){.mode = READ_STRICT}, w->now);
     cluster_reads_step(w, node);
 }
 
@@ -210,7 +235,7 @@ bool cluster_reads_receive(struct cluster_world *w, struct cluster_node *node,
 
 void cluster_reads_end(struct cluster_node *node)
 {
-    for (struct read_waiter *waiter = node->reads.queues[READ_STRICT_REQUESTS].first, *next; waiter;
+    for (struct read_waiter *waiter = node->reads.queues[2 * READ_STRICT].first, *next; waiter;
          waiter = next) {
         next = waiter->next;
         free(waiter);

@@ -125,6 +125,9 @@ static void describe(const struct cluster_world *w, char what[160], const struct
     case MESSAGE_TAKE:
         snprintf(what, 160, "take slot %ju", (uintmax_t)m->slot);
         break;
+    case MESSAGE_DISTANCE:
+        snprintf(what, 160, "a quorum is %u us away", m->round_trip_us);
+        break;
     case MESSAGE_SHARE:
         snprintf(what, 160, "share: from round %ju, %s", (uintmax_t)m->share.round,
                  cluster_short(m->share.target));

@@ -177,6 +177,15 @@ static void test_share(void **state)
     message_free(&out);
 }
 
+static void test_distance(void **state)
+{
+    (void)state;
+    struct message out, message = {.type = MESSAGE_DISTANCE, .round_trip_us = 200000};
+    check_round(&message, &out);
+    assert_int_equal(out.round_trip_us, 200000);
+    message_free(&out);
+}
+
 static void test_votes(void **state)
 {
     struct tx_fixture *f = *state;
@@ -283,6 +292,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_known_votes, setup, teardown),
     cmocka_unit_test_setup_teardown(test_votes, setup, teardown),
     cmocka_unit_test_setup_teardown(test_share, setup, teardown),
+    cmocka_unit_test_setup_teardown(test_distance, setup, teardown),
     cmocka_unit_test_setup_teardown(test_proofs, setup, teardown),
     cmocka_unit_test_setup_teardown(test_hashes, setup, teardown),
     cmocka_unit_test_setup_teardown(test_unknown_types, setup, teardown),

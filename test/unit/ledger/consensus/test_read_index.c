@@ -50,7 +50,7 @@ static int64_t begin(size_t waiter)
 static void set_up_in_sync(size_t voters, uint32_t needed)
 {
     now_us = 1000000;
-    reads = (struct read_index){.has = has, .head = at(HEAD)};
+    reads = (struct read_index){.has = has, .head = at(HEAD), .alone_us = INT64_MAX};
     read_index_set_voters(&reads, keys, voters, voters, needed);
     step_after(0);
     int64_t question = update.question;
@@ -116,7 +116,7 @@ static void test_a_fork_is_waited_out(void **state)
     step_after(READ_INDEX_REPEAT_US + MS);
     reads.head.merging = true;
     answer(0, update.question, at(HEAD));
-    assert_ptr_equal(reads.queues[READ_REQUESTS].first, &waiters[0]);
+    assert_ptr_equal(reads.queues[0].first, &waiters[0]);
     reads.head.merging = false;
     step_after(MS);
     assert_ptr_equal(update.passed, &waiters[0]);
@@ -244,7 +244,7 @@ static void test_a_voter_that_stores_nothing_delays_one_response(void **state)
 static int64_t begin_strict(size_t waiter, uint64_t height, uint32_t others)
 {
     now_us += MS;
-    read_index_begin(&reads, &waiters[waiter], (struct read_demand){height, true, others}, now_us);
+    read_index_begin(&reads, &waiters[waiter], (struct read_demand){height, READ_STRICT, others}, now_us);
     step_after(0);
     return update.question;
 }
@@ -328,7 +328,65 @@ static void test_a_metered_voter_is_asked_only_if_a_strict_waiter_needs_it(void 
     assert_int_equal(update.wake_us, INT64_MAX);
 }
 
+static void begin_patient(void)
+{
+    now_us += MS;
+    read_index_begin(&reads, &waiters[0], (struct read_demand){.mode = READ_PATIENT}, now_us);
+    step_after(0);
+}
+
+/* Returns how long that takes. */
+static int64_t step_until_passed(void)
+{
+    int64_t began_us = now_us;
+    while (!update.passed)
+        step_after(update.wake_us - now_us);
+    return now_us - began_us;
+}
+
+static void test_a_patient_waiter_waits_for_voters_that_connect_later(void **state)
+{
+    (void)state;
+    set_up_in_sync(0, 1);
+    begin_patient();
+    step_after(4000 * MS);
+    assert_null(update.passed);
+    read_index_set_voters(&reads, keys, 1, 1, 1);
+    step_after(READ_INDEX_REPEAT_US);
+    answer(0, update.question, at(HEAD));
+    assert_passed(0, true);
+}
+
+static void test_a_patient_waiter_passes_when_its_node_is_cut_off(void **state)
+{
+    (void)state;
+    set_up_in_sync(0, 1);
+    reads.alone_us = now_us + 2001 * MS;
+    begin_patient();
+    assert_int_equal(step_until_passed(), 2000 * MS);
+    assert_passed(0, false);
+    assert_true(waiters[0].alone);
+}
+
+static void test_a_patient_waiter_fails_behind_a_connected_quorum(void **state)
+{
+    (void)state;
+    set_up_in_sync(1, 1);
+    begin_patient();
+    answer(0, update.question, at(HEAD + 1));
+    assert_int_equal(step_until_passed(), READ_INDEX_SEEKING_US);
+    assert_passed(0, false);
+    assert_false(waiters[0].alone);
+
+    reads.distance_us = 500 * MS;
+    begin_patient();
+    assert_true(step_until_passed() > READ_INDEX_SEEKING_US + 16 * reads.distance_us);
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test_teardown(test_a_patient_waiter_waits_for_voters_that_connect_later, tear_down),
+    cmocka_unit_test_teardown(test_a_patient_waiter_passes_when_its_node_is_cut_off, tear_down),
+    cmocka_unit_test_teardown(test_a_patient_waiter_fails_behind_a_connected_quorum, tear_down),
     cmocka_unit_test_teardown(test_a_strict_waiter_fails_without_a_quorum_and_delays_nobody, tear_down),
     cmocka_unit_test_teardown(test_a_strict_response_fails_if_its_block_stays_alone, tear_down),
     cmocka_unit_test_teardown(test_a_whole_side_stands_for_the_quorum, tear_down),

@@ -2,8 +2,6 @@
 #include "unit.h"
 
 #include "cluster_fixture.h"
-#include "validator/program.h"
-#include "validator/upgrade.h"
 
 #define SECOND_US INT64_C(1000000)
 #define STEP_US 100
@@ -23,21 +21,10 @@ static uint64_t height_of(uint32_t index)
     return consensus_head(c->nodes[index].core)->height;
 }
 
-static void begin(uint32_t count)
-{
-    cluster_begin(c, count);
-    cluster_join_all(c);
-    struct tx *tx = upgrade_tx(PROGRAM_LEVEL_STAGED, 0, NULL);
-    cluster_sign(c, 0, tx);
-    size_t token = cluster_submit(c, 0, tx);
-    cluster_run(c, 5 * SECOND_US);
-    assert_int_equal(c->codes[token], 0);
-}
-
 static size_t submit(uint32_t index, const char *name, bool staged)
 {
     struct tx *tx = cluster_create(c, index, "namespaces", "", name);
-    tx->staged = staged;
+    tx->staged = staged ? TX_STAGED : TX_UNSTAGED;
     return cluster_submit(c, index, tx);
 }
 
@@ -65,7 +52,7 @@ static void isolate(uint32_t index)
 static void test_finality_takes_round_trips(void **state)
 {
     (void)state;
-    begin(3);
+    cluster_begin_current(c, 3);
     for (uint32_t i = 0; i < 30; i++) {
         mem_auto char *name = mem_printf("n%u", i);
         int64_t begun_us = c->now_us;
@@ -85,7 +72,7 @@ static void test_a_staged_block_amid_the_votes_for_its_parent(void **state)
 {
     (void)state;
     const int64_t vote_us = SECOND_US / 4;
-    begin(4);
+    cluster_begin_current(c, 4);
     for (uint32_t i = 0; i < 60; i++) {
         mem_auto char *person = mem_printf("person%u", i), *program = mem_printf("program%u", i);
         uint32_t producer = cluster_producer(c);
@@ -100,7 +87,7 @@ static void test_a_staged_block_amid_the_votes_for_its_parent(void **state)
 static void test_one_of_two_rivals_succeeds(void **state)
 {
     (void)state;
-    begin(3);
+    cluster_begin_current(c, 3);
     size_t first = submit(0, "lock", true), second = submit(1, "lock", true);
     cluster_run(c, SECOND_US);
     assert_int_equal(c->codes[first] + c->codes[second], ERR_EXISTS);
@@ -112,7 +99,7 @@ typedef void (*fault_fn)(uint32_t index);
 static void strike_everywhere(fault_fn fault, fault_fn repair)
 {
     size_t acknowledged = 0, lost = 0;
-    begin(3);
+    cluster_begin_current(c, 3);
     for (uint32_t i = 0; i < 3 * 20; i++) {
         mem_auto char *name = mem_printf("n%u", i);
         bool shown = false;
@@ -172,7 +159,7 @@ static void test_what_is_shown_survives_a_crash(void **state)
 static void test_a_producer_that_fails_to_apply_its_block_tries_again(void **state)
 {
     (void)state;
-    begin(3);
+    cluster_begin_current(c, 3);
     uint32_t producer = cluster_producer(c);
     struct cluster_node *node = &c->nodes[producer];
     submit(producer, "a", true);
@@ -190,7 +177,7 @@ static void test_a_producer_that_fails_to_apply_its_block_tries_again(void **sta
 static void test_a_minority_refuses_programs_and_serves_people(void **state)
 {
     (void)state;
-    begin(3);
+    cluster_begin_current(c, 3);
     isolate(2);
     uint64_t height = height_of(2);
     size_t program = submit(2, "program", true);
@@ -214,7 +201,7 @@ static void set_majority(uint32_t index, bool majority)
 static void test_a_majority_by_the_witness_adopts_what_it_has_voted_for(void **state)
 {
     (void)state;
-    begin(4);
+    cluster_begin_current(c, 4);
     for (uint32_t i = 0; i < 40; i++) {
         mem_auto char *name = mem_printf("staged%u", i), *later = mem_printf("later%u", i);
         uint32_t producer = cluster_producer(c), voter = (producer + 2) % 4, other = (producer + 3) % 4;
@@ -246,7 +233,7 @@ static void test_a_majority_by_the_witness_adopts_what_it_has_voted_for(void **s
 static void test_an_idle_cluster_is_silent_afterwards(void **state)
 {
     (void)state;
-    begin(3);
+    cluster_begin_current(c, 3);
     size_t token = submit(0, "a", true);
     cluster_run(c, 5 * SECOND_US);
     assert_int_equal(c->codes[token], 0);
