@@ -21,8 +21,8 @@ const struct help partition_help = {
          "Set the policy of the cluster. The label katena.io/partition-policy overrides it for a namespace."},
         {"witness IP[:PORT]|gateway|none", "Set the witness. Under Safe, exactly half of the nodes count as "
                                            "the majority while they reach it."},
-        {"consistency on|off", "On: under Safe and Strict, only the majority serves the writes and current "
-                               "reads of service accounts. This is the default in a new cluster."}),
+        {"consistency on|off", "On: under Safe and Strict, requests wait for a quorum, and only the majority "
+                               "serves service accounts. This is the default in a new cluster."}),
     .sections =
         {{"Policies",
           HELP_LIST({"Available", "Every side takes over all workloads."},

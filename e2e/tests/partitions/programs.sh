@@ -40,11 +40,9 @@ nk 1 label serviceaccount flux "$AVAILABLE"
 wait_equal 60 '{"system:serviceaccount:default:flux":true}' status 3 .accounts
 check_output_lacks "CNI plugin" check
 
-echo "a program's first write raises the feature level"
-level() { nk 1 get --raw /katena/v1/upgrade | jq .level; }
-check_equal "$(level)" 0
+echo "the second server has raised the feature level"
+check_equal "$(nk 1 get --raw /katena/v1/upgrade | jq .level)" 9
 as program 1 create configmap lock --from-literal holder=nobody -o json >lock.json
-check_equal "$(level)" 9
 LEASE='{apiVersion: coordination.k8s.io/v1, kind: Lease, metadata: {name: flux}, spec: {holderIdentity: a, leaseDurationSeconds: 15}}'
 as flux 1 create -f - <<<"$LEASE"
 wait_for 60 net_agree

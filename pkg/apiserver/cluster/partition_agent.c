@@ -24,7 +24,7 @@
 #define RECORD_USE_US (3 * 1000 * 1000) /* a peer that restarts is back before */
 #define CATCH_UP_LOOK_US (10 * 1000)
 #define CATCH_UP_DOUBT_US (10 * 1000 * 1000)
-#define TAINT_RETRY_US (200 * 1000)
+#define AGAIN_US (200 * 1000)
 #define RETRY_US (10 * 1000 * 1000)
 
 /* The time for which this side is a half. */
@@ -187,7 +187,22 @@ static int64_t follow_witness(struct partition_agent *a, const struct partition_
     return half->probe_us - clock_mono_us();
 }
 
-/* Blocks claim the majority only from a certain level on, which a new cluster gets when it first needs it. */
+/* A new cluster gets a feature level when it first needs it: this one with its second server. */
+static int64_t require_final_writes(struct partition_agent *a, const struct partition_state *state)
+{
+    struct err err;
+    bool is_due = state->count > 1 && state->view.quorum && !state->catching_up &&
+                  api_partition_consistency(a->server) == CONSISTENCY_ON &&
+                  ledger_available_level(a->server->ledger) >= PROGRAM_LEVEL_FINAL;
+    if (!is_due || !feature_level_require(a->server, PROGRAM_LEVEL_FINAL, "consistency among servers", &err))
+        return WORKER_NEVER;
+    if (err.code == ERR_UNAVAILABLE)
+        return AGAIN_US;
+    log_warn("partition", "people's writes are not final when they are acknowledged: %s", err.message);
+    return RETRY_US;
+}
+
+/* Blocks claim the majority only from a certain level on. */
 static int64_t require_level(struct partition_agent *a)
 {
     struct err err;
@@ -280,7 +295,7 @@ static int64_t drop_taint(struct partition_agent *a, const struct partition_memb
         !out_of_service_drop(a->server, a->client, self->name, &err))
         return WORKER_NEVER;
     if (!err.code || err.code == ERR_CONFLICT || err.code == ERR_UNAVAILABLE)
-        return TAINT_RETRY_US;
+        return AGAIN_US;
     log_warn("partition", "cannot remove the taint " PARTITION_OUT_OF_SERVICE ": %s", err.message);
     return RETRY_US;
 }
@@ -310,6 +325,7 @@ static int64_t pass(void *arg)
     if (self) {
         next_us = earlier(next_us, follow_witness(a, &state, self->name));
         next_us = earlier(next_us, require_level(a));
+        next_us = earlier(next_us, require_final_writes(a, &state));
         next_us = earlier(next_us, drop_taint(a, self));
     }
     if (self && !state.catching_up)

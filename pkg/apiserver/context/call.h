@@ -118,7 +118,7 @@ struct api_call {
         bool warned;                 /* that this node has no quorum */
         bool confirms;               /* success takes a confirmation, … */
         uint32_t holders;            /* … by so many members; 0: by a quorum */
-        bool staged;                 /* it is a program's, and is shown only once it is confirmed */
+        bool staged;                 /* it is shown only once it is confirmed */
         bool pins;                   /* the write says through which autonomous node a Lease is held: … */
         char pin[TX_TERM_VALUE_MAX]; /* … this one; "": none */
         char pinned_since[24];

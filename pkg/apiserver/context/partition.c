@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "codec/metered.h"
 #include "context/creations.h"
 #include "context/node_events.h"
 #include "context/partition_record.h"
@@ -34,6 +35,9 @@ struct api_partition {
     uint64_t config_rv;  /* of the block that config is of */
     uint64_t changed_rv; /* up to here, blocks may change it when they become final */
     uint64_t branch;     /* ledger_branch at the last look */
+    bool independent;    /* this server is autonomous, or all its links are metered */
+
+    atomic_bool awaits_quorum;
 
     /* Guards the rest. Only the core's thread changes config and link, and reads them without it. */
     pthread_mutex_t lock;
@@ -171,6 +175,13 @@ static bool is_out_of_service(struct ledger *ledger, const char *name)
     return node_is_out_of_service(node);
 }
 
+static bool is_independent(struct api_server *server)
+{
+    json_auto_t *node = read_node_with(server->ledger, server->node_name, METERED_LABEL);
+    return !strcmp(json_str_or_empty(node, "metadata", "labels", METERED_LABEL), "true") ||
+           api_node_is_autonomous(server, server->node_name);
+}
+
 /* An earlier release counts once that is final, like a change of the policy. 0.1.0 reports no level, and
  * leaves that of a later release in the chain; other nodes report theirs when they join, or first vote. */
 static bool is_outdated(const struct api_partition *p, const struct member_view_member *member)
@@ -223,6 +234,9 @@ static void refresh(struct api_partition *p)
         outdated = members[i].outdated ? &members[i] : outdated;
     }
     log_suspension(p, outdated);
+    p->independent = p->roster.count > 1 && is_independent(p->server);
+    p->awaits_quorum = p->roster.count > 1 && !p->independent && p->config.consistency == CONSISTENCY_ON &&
+                       ledger_level(p->server->ledger) >= PROGRAM_LEVEL_FINAL;
     pthread_mutex_lock(&p->lock);
     free(p->members);
     p->members = members;
@@ -317,21 +331,28 @@ static bool changes_taint(const struct state_change *change)
            (mentions_taint(&change->object) || (change->has_old && mentions_taint(&change->old)));
 }
 
+static bool changes_independence(const struct api_partition *p, const struct state_change *change)
+{
+    const struct resource_key own = key_of_node(p->server->node_name);
+    return p->roster.count > 1 && !key_compare(&change->object.key, &own) &&
+           is_independent(p->server) != p->independent;
+}
+
 static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct state_change *changes,
                      size_t count)
 {
     struct api_partition *p = arg;
     uint64_t branch = ledger_branch(p->server->ledger);
-    bool taints = branch != p->branch, config = branch != p->branch;
+    bool nodes = branch != p->branch, config = branch != p->branch;
     (void)height;
     p->branch = branch;
     for (size_t i = 0; i < count; i++) {
-        taints |= changes_taint(&changes[i]);
+        nodes |= changes_taint(&changes[i]) || changes_independence(p, &changes[i]);
         config |= partition_config_concerns(&changes[i]);
     }
     if (config)
         p->changed_rv = head_rv;
-    if (!follow_finality(p) && !taints)
+    if (!follow_finality(p) && !nodes)
         return;
     refresh(p);
     api_events_emit(p->server, LEDGER_EVENT_MEMBERS);
@@ -576,7 +597,12 @@ int api_partition_save(struct api_server *server, struct err *err)
     return rc;
 }
 
-/* ---- programs ---- */
+/* ---- consistency ---- */
+
+bool api_partition_awaits_quorum(struct api_server *server)
+{
+    return server->partition->awaits_quorum;
+}
 
 enum partition_consistency api_partition_consistency(struct api_server *server)
 {

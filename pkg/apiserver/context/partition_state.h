@@ -66,7 +66,11 @@ void api_partition_caught_up(struct api_server *server);
 #define PARTITION_HEIGHT_UNKNOWN INT64_MAX
 void api_partition_set_missing(struct api_server *server, uint64_t height);
 
-/* ---- for programs.h ---- */
+/* ---- for programs.h and consistency.h ---- */
+
+/* Whether the cluster has other servers, and the setting and the feature level for consistency.h, and this
+ * server is neither autonomous nor metered. Takes no lock. */
+bool api_partition_awaits_quorum(struct api_server *server);
 
 enum partition_consistency api_partition_consistency(struct api_server *server);
 bool api_partition_account_is_available(struct api_server *server, const char *user);

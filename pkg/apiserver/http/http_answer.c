@@ -5,6 +5,7 @@
 #include "http/http_internal.h"
 
 #include "base/hex.h"
+#include "base/mem.h"
 #include "codec/json.h"
 #include "codec/json_indent.h"
 #include "http/http_audit.h"
@@ -95,9 +96,9 @@ static void add_retry_after(const struct http_request *request, int status, stru
     int seconds = request->response ? request->response->retry_after_s : status == MHD_HTTP_TOO_MANY_REQUESTS;
     char text[12];
     if (!seconds && !request->api.submitted && status == MHD_HTTP_SERVICE_UNAVAILABLE &&
-        (atomic_load(&request->http->leaving_port) ||
+        (atomic_load(&request->http->leaving_port) || request->unconfirmed ||
          (http_is_own_watch(request) && ledger_is_left_behind(request->http->server->ledger))))
-        seconds = 1; /* nothing was written, and another process answers */
+        seconds = 1; /* nothing was written, and the next attempt may find a server that is current */
     if (!seconds || (request->relay && MHD_get_response_header(response, "Retry-After")))
         return;
     snprintf(text, sizeof(text), "%d", seconds);
@@ -126,6 +127,9 @@ enum MHD_Result http_queue(struct http_request *request, int status, struct MHD_
         MHD_add_response_header(response, "Connection", "close");
     if (request->has_tx)
         add_tx_headers(request, response);
+    mem_auto char *cut_off = http_barrier_warning(request, status);
+    if (cut_off)
+        add_warning(response, cut_off, strlen(cut_off));
     if (request->response && request->response->warnings)
         add_warnings(response, request->response->warnings);
     enum MHD_Result queued = MHD_queue_response(request->mhd, (unsigned)status, response);

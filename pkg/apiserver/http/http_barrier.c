@@ -2,12 +2,16 @@
 #include "http/http_barrier.h"
 
 #include "codec/json.h"
+#include "context/consistency.h"
 #include "context/partition_advice.h"
 #include "context/programs.h"
 #include "context/renewed.h"
 #include "kind/minority.h"
+#include "ledger/contact.h"
+#include "ledger/member_view.h"
 #include "ledger/quorum.h"
 #include "ledger/readiness.h"
+#include "request/quorum.h"
 
 #include <stddef.h>
 #include <string.h>
@@ -31,32 +35,37 @@ static void on_passed(struct ledger_barrier *barrier)
 static void begin_wait(struct http_request *request)
 {
     http_holds_port(request, true);
+    request->in_barrier = true;
     request->barrier.passed = on_passed;
     ledger_barrier_begin(request->http->server->ledger, &request->barrier);
 }
 
+/* Also true if none has begun. */
 static bool end_wait(struct http_request *request)
 {
-    if (!http_meet_wait(request))
-        return false;
-    http_holds_port(request, false);
-    atomic_store(&request->meeting, HTTP_RUNNING);
+    if (request->in_barrier) {
+        if (!http_meet_wait(request))
+            return false;
+        http_holds_port(request, false);
+        atomic_store(&request->meeting, HTTP_RUNNING);
+        request->in_barrier = false;
+    }
+    request->next_barrier++;
+    request->branch = ledger_branch(request->http->server->ledger);
+    request->final_height = ledger_final_height(request->http->server->ledger);
     return true;
 }
 
 bool http_barrier_pass(struct http_request *request)
 {
     struct api_server *server = request->http->server;
-    if (!request->barrier.passed) {
-        if (!ledger_needs_barrier(server->ledger) || is_about_this_node(request) ||
-            api_node_is_autonomous(server, server->node_name))
-            return true;
+    if (!request->in_barrier && ledger_needs_barrier(server->ledger) && !is_about_this_node(request) &&
+        !api_node_is_autonomous(server, server->node_name))
         begin_wait(request);
-    }
     return end_wait(request);
 }
 
-/* ---- programs ---- */
+/* ---- all clients ---- */
 
 static bool is_set(const char *text)
 {
@@ -83,6 +92,65 @@ static bool needs_current_state(struct http_request *request)
         return false;
     return !request->by_session && !is_set(query->resource_version) && !is_set(query->continue_token);
 }
+
+/* The request may have failed for lack of an account, a right or a kind that a newer block brings. */
+static bool may_have_failed_early(const struct http_request *request)
+{
+    int code = request->err.code;
+    return code == ERR_UNAUTHORIZED || code == ERR_FORBIDDEN || code == ERR_NOT_FOUND;
+}
+
+static bool needs_quorum(struct http_request *request)
+{
+    if (request->err.code)
+        return may_have_failed_early(request);
+    return needs_current_state(request) ||
+           (http_is_own_watch(request) && !is_set(request->query.resource_version));
+}
+
+static void refuse_unconfirmed(struct http_request *request)
+{
+    request->unconfirmed = true;
+    free(request->refusal.name);
+    request->refusal.name = NULL;
+    consistency_refuse(request->http->server, &request->err);
+}
+
+static void begin_patient(struct http_request *request)
+{
+    struct api_server *server = request->http->server;
+    request->consistent = request->route.what == ROUTE_RESOURCE && !request->elsewhere &&
+                          consistency_applies(server, request->who->name, request->route.namespace);
+    if (!request->consistent || !needs_quorum(request))
+        return;
+    request->barrier.mode = READ_PATIENT;
+    if (request->barrier.waiter.confirmed)
+        return;
+    if (!ledger_is_left_behind(server->ledger))
+        begin_wait(request);
+    else if (!request->err.code)
+        refuse_unconfirmed(request);
+}
+
+/* A request that had failed on an older state is refused in a way that makes its client repeat it. */
+static bool pass_patient(struct http_request *request)
+{
+    const struct read_waiter *waiter = &request->barrier.waiter;
+    if (!request->in_barrier)
+        begin_patient(request);
+    if (!request->in_barrier)
+        return end_wait(request);
+    uint64_t height_before = request->final_height;
+    if (!end_wait(request))
+        return false;
+    if (waiter->alone)
+        request->barrier.mode = READ_LENIENT;
+    else if (!waiter->confirmed || (request->err.code && request->final_height != height_before))
+        refuse_unconfirmed(request);
+    return true;
+}
+
+/* ---- programs ---- */
 
 /* A Lease that is held through an autonomous node is renewed there in a partition, which takes reading it.
  * The rules for its writes decide. */
@@ -133,24 +201,26 @@ static void apply_programs_rule(struct http_request *request)
         request->barrier.mode = READ_STRICT;
 }
 
-bool http_barrier_pass_program(struct http_request *request)
+static bool pass_strict(struct http_request *request)
 {
     struct ledger_barrier *barrier = &request->barrier;
-    bool waits = barrier->mode == READ_STRICT;
-    if (!waits) {
+    if (!request->in_barrier) {
         apply_programs_rule(request);
-        if (barrier->mode != READ_STRICT)
-            return true;
-        waits = !barrier->waiter.confirmed;
-        if (waits)
+        if (barrier->mode == READ_STRICT && !barrier->waiter.confirmed)
             begin_wait(request);
     }
-    if (waits && !end_wait(request))
+    if (!end_wait(request))
         return false;
-    if (!barrier->waiter.confirmed)
+    if (barrier->mode == READ_STRICT && !barrier->waiter.confirmed)
         refuse(request);
-    request->branch = ledger_branch(request->http->server->ledger);
     return true;
+}
+
+bool http_barrier_pass_quorum(struct http_request *request)
+{
+    if (request->next_barrier == READ_PATIENT && !pass_patient(request))
+        return false;
+    return request->err.code || pass_strict(request);
 }
 
 /* ---- a server that is left behind ---- */
@@ -186,8 +256,22 @@ bool http_barrier_pass_response(struct http_request *request)
             return false;
     }
     /* After a reorg, the height that was confirmed may be of another block. */
-    if (request->barrier.mode == READ_STRICT &&
-        (!request->barrier.waiter.confirmed || ledger_branch(ledger) != request->branch))
+    const struct ledger_barrier *barrier = &request->barrier;
+    if (barrier->mode == READ_LENIENT || barrier->waiter.alone ||
+        (barrier->waiter.confirmed && ledger_branch(ledger) == request->branch))
+        return true;
+    refuse_unconfirmed(request);
+    if (barrier->mode == READ_STRICT)
         refuse(request);
     return true;
+}
+
+char *http_barrier_warning(struct http_request *request, int status)
+{
+    struct api_server *server = request->http->server;
+    if (!request->consistent || status == MHD_HTTP_UNAUTHORIZED || status == MHD_HTTP_SERVICE_UNAVAILABLE ||
+        !ledger_was_cut_off(server->ledger, request->started_us) ||
+        (request->response && quorum_has_warned(request->response->warnings)))
+        return NULL;
+    return quorum_cut_off_warning(server, request->kind && writes(request));
 }

@@ -154,12 +154,17 @@ struct http_request {
     bool counted;    /* in http->active */
     bool holds_port; /* in http->port_holders */
 
-    bool prepared;      /* it is authenticated and routed */
-    bool begun;         /* it has passed its barriers, and its headers are dealt with */
-    bool by_session;    /* of the dashboard */
-    bool response_held; /* http_barrier_pass_response was called */
+    bool prepared;               /* it is authenticated and routed */
+    bool begun;                  /* it has passed its barriers, and its headers are dealt with */
+    bool by_session;             /* of the dashboard */
+    bool response_held;          /* http_barrier_pass_response was called */
+    bool consistent;             /* consistency_applies */
+    bool unconfirmed;            /* it is refused, since a connected quorum has not confirmed it */
+    enum read_mode next_barrier; /* a request passes one of each mode, as far as it needs them */
+    bool in_barrier;             /* that one has begun */
     struct ledger_barrier barrier;
-    uint64_t branch; /* ledger_branch when a program's request passed its barrier */
+    uint64_t branch;       /* ledger_branch when the request passed its last barrier */
+    uint64_t final_height; /* likewise */
 
     atomic_int meeting;
     struct api_request api;

@@ -393,7 +393,7 @@ static enum MHD_Result begin(struct http_request *request)
             http_barrier_check_server(request);
         request->prepared = true;
     }
-    if (!request->err.code && !http_barrier_pass_program(request))
+    if (request->prepared && !http_barrier_pass_quorum(request))
         return MHD_YES;
     request->begun = true;
     return http_body_begin(request);

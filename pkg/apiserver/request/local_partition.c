@@ -1,6 +1,7 @@
 /* client/partition.h for the in-process client. */
 #include "request/local_internal.h"
 
+#include "context/consistency.h"
 #include "context/partition.h"
 #include "ledger/merging.h"
 
@@ -32,7 +33,7 @@ static bool may_act(struct api_server *server, const char *scope)
 {
     if (!strcmp(scope, GATE_LOCAL))
         return !ledger_is_merging(server->ledger);
-    return !api_partition_is_behind(server) &&
+    return !consistency_is_in_doubt(server) && !api_partition_is_behind(server) &&
            !ledger_merge_touches(server->ledger, strcmp(scope, GATE_ALL) ? scope : NULL);
 }
 

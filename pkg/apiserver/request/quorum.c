@@ -6,7 +6,10 @@
 #include "helpers/partition/partition_rule.h"
 #include "ledger/quorum.h"
 
-#define NO_QUORUM "%s reaches %u of %u %s and has no quorum"
+#include <string.h>
+
+#define HAS_NO_QUORUM " has no quorum"
+#define NO_QUORUM "%s reaches %u of %u %s and" HAS_NO_QUORUM
 #define NOT_FINAL "changes made here are not final, and may be undone when the partition heals"
 
 const char *quorum_noun(const struct ledger_reach *reach)
@@ -20,6 +23,22 @@ char *quorum_warning(struct api_server *server)
     return reach.quorum ? NULL
                         : mem_printf(NO_QUORUM ": " NOT_FINAL, server->node_name, reach.voters_reachable,
                                      reach.voters, quorum_noun(&reach));
+}
+
+char *quorum_cut_off_warning(struct api_server *server, bool writes)
+{
+    struct ledger_reach reach = ledger_reach(server->ledger);
+    const char *risk = writes ? NOT_FINAL : "it may not show the changes of other servers";
+    if (reach.quorum)
+        return mem_printf("%s" HAS_NO_QUORUM " until the servers have caught up with each other: %s",
+                          server->node_name, risk);
+    return mem_printf(NO_QUORUM ": %s", server->node_name, reach.voters_reachable, reach.voters,
+                      quorum_noun(&reach), risk);
+}
+
+bool quorum_has_warned(const json_t *warnings)
+{
+    return strstr(json_string_value(json_array_get(warnings, 0)) ?: "", HAS_NO_QUORUM);
 }
 
 static const char *consequence(const struct partition_view *view)

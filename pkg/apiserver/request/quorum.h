@@ -6,7 +6,11 @@
 
 /* "node3 reaches 1 of 3 nodes and has no quorum: …", which the caller frees; NULL: it has one. */
 char *quorum_warning(struct api_server *server);
-/* The same with the policy of a namespace (NULL: the cluster's), and what that means on this side. */
+/* The warning for a response that comes from this node's own state, which the caller frees. */
+char *quorum_cut_off_warning(struct api_server *server, bool writes);
+/* Whether a response's warnings (may be NULL) begin with one of these. */
+bool quorum_has_warned(const json_t *warnings);
+/* The first with the policy of a namespace (NULL: the cluster's), and what that means on this side. */
 char *quorum_report(struct api_server *server, const char *namespace);
 
 /* Appends the gauges katena_partition_*. */

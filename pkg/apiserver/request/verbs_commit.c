@@ -465,7 +465,7 @@ static void submit(struct api_call *call, struct tx *tx)
 int commit_end(struct api_call *call, struct tx *tx)
 {
     call->request->submitted = true;
-    tx->staged = call->partition.staged;
+    tx->staged = call->partition.staged ? TX_STAGED : TX_UNSTAGED;
     int rc = add_agent(call, tx);
     if (!rc)
         rc =

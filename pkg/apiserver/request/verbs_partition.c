@@ -2,6 +2,7 @@
 #include "request/verbs_partition.h"
 
 #include "base/mem.h"
+#include "context/consistency.h"
 #include "context/feature_level.h"
 #include "context/partition_advice.h"
 #include "context/partition_config.h"
@@ -139,7 +140,9 @@ static int check_client(struct api_call *call, const struct call_write *write,
     if (rc || decided || !(by_program || view->policy == PARTITION_STRICT) ||
         minority_recovers(call->kind, change))
         return rc;
-    if (!view->majority)
+    /* Until the others have caught up, a majority by the witness stages nothing, which Strict cannot accept.
+     */
+    if (!view->majority || (view->quorum && ledger_has_majority_without_quorum(call->server->ledger)))
         return by_program ? program_refuse(call->server, user, view, &call->err) : refuse(call);
     partition_require(call, view);
     return 0;
@@ -164,7 +167,9 @@ int partition_check_write(struct api_call *call, const struct call_write *write)
     view_of(call, object_of(call, write), &view);
     if (!request->in_process) {
         int rc = check_client(call, write, &change, &view, by_program);
-        call->partition.staged |= by_program && call->partition.confirms;
+        const char *namespace = call->kind->namespaced ? request->namespace : NULL;
+        call->partition.staged |=
+            call->partition.confirms && (by_program || consistency_applies(call->server, NULL, namespace));
         return rc;
     }
     bool allowed = view.policy != PARTITION_STRICT || view.majority || minority_observes(call->kind, &change);

@@ -2,6 +2,7 @@
 #include "aggregator/aggregator.h"
 #include "cluster/advertise.h"
 #include "context/compiled.h"
+#include "context/consistency.h"
 #include "context/custom_kinds.h"
 #include "context/node_events.h"
 #include "context/partition_state.h"
@@ -53,6 +54,7 @@ int api_verbs_start(struct api_server *server, struct err *err)
         rc = bootstrap_run(server, err);
     }
     if (!rc) {
+        consistency_start(server); /* after the bootstrap, since a start must not fail for want of a quorum */
         merges_start(server);
         rc = replayer_start(server, err);
     }
@@ -87,6 +89,7 @@ void api_verbs_stop(struct api_server *server)
     while (verbs->calls > 0)
         pthread_cond_wait(&verbs->idle, &verbs->lock);
     pthread_mutex_unlock(&verbs->lock);
+    consistency_stop(server);
     api_partition_stop(server);
     renewals_stop(server);
     dispatcher_stop(server);

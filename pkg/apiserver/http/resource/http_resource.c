@@ -230,7 +230,7 @@ static enum MHD_Result answer(struct http_request *request)
     if (!response->height && !response->watch) {
         if (!http_barrier_pass_response(request))
             return MHD_YES;
-        if (request->barrier.mode == READ_STRICT && request->err.code)
+        if (request->unconfirmed)
             return http_reply_err(request);
     }
     http_holds_port(request, http_pod_handles(request)); /* the kubelet is yet to be asked */
