@@ -47,6 +47,7 @@ wait_for 20 is_later
 wait_equal 60 0 blocks
 
 echo "three nodes"
+mkatena 1 partition consistency off # or the second node would raise the feature level beyond that of 0.1.0
 for i in 2 3; do member_join $i 1; done
 asked=(1 2 3)
 wait_equal 60 0 blocks
@@ -77,3 +78,12 @@ asked=(1 2)
 KATENA=$first_release member_start 3
 wait_for 30 mk 3 get lease operator-9
 [ "$(blocks)" -ge 30 ] || fail "renewals are not written beside the first release"
+
+echo "renewals stay in memory while all other writes are staged"
+member_end 3 KILL
+member_start 3
+wait_for 60 mkatena 1 upgrade finish
+mkatena 1 partition consistency on
+asked=(1 2 3)
+wait_equal 60 0 blocks
+wait_for 60 clients races
