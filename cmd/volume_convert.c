@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/ephemeral_claim.h"
 #include "object/storage.h"
 #include "replication/retained_plan.h"
 #include "volume/local/local_volume_plan.h"
@@ -41,7 +42,8 @@ int volume_check_pods(struct remote *remote, const json_t *claim, const char *pu
     json_auto_t *pods = NULL;
     json_t *pod;
     size_t i;
-    if (volume_get(remote, path, &pods, err))
+    if (volume_get(remote, path, &pods, err) ||
+        ephemeral_claim_refuse(json_at(pods, "items"), kube_name(claim), err))
         return err->code;
     json_array_foreach(json_at(pods, "items"), i, pod)
     {

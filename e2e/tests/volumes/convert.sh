@@ -23,17 +23,27 @@ spec:
       - name: c
         image: katena.local/busybox:1
         command: [sh, -c, "trap 'sleep 1; echo stop >>/data/log; exit' TERM; echo start >>/data/log; sleep 3000 & wait"]
-        volumeMounts: [{name: data, mountPath: /data}]
+        volumeMounts: [{name: data, mountPath: /data}, {name: cache, mountPath: /cache}]
+      volumes:
+      - name: cache
+        ephemeral: {volumeClaimTemplate: {metadata: {labels: {cache: ""}}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 16Mi}}}}}
   volumeClaimTemplates:
   - {metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 16Mi}}}}
 Y
 volume() { "$KATENA" volume "$@"; }
 claim() { k get pvc data-db-0 -o "jsonpath={$1}"; }
 log() { k exec db-0 -- sh -c 'xargs </data/log'; }
-claims() { k get pvc,claimsnapshots -o name; }
+claims() { k get pvc,claimsnapshots -l '!cache' -o name; }
 trashed() { volume trash list -n "$NS" -o json | jq -r '[.items[] | .claim + ":" + .class] | join(" ")'; }
 wait_equal 90 start log
 uid=$(claim .metadata.uid)
+
+echo "an ephemeral volume would be deleted with its pod"
+check_fails "is an ephemeral volume" volume convert "$NS/db-0-cache" --class convert-image
+check_fails "is an ephemeral volume" volume convert "$NS/db-0-cache"
+k annotate pv "$(k get pvc db-0-cache -o 'jsonpath={.spec.volumeName}')" katena.io/convert=true
+wait_contains 60 "is an ephemeral volume" k events --for pvc/db-0-cache
+check_equal "$(log)" start
 
 echo "a failure leaves the old volume"
 check_fails "not found" volume convert "$NS/data-db-0" --class missing

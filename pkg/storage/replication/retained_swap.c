@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/tree_remove.h"
 #include "base/printable.h"
+#include "helpers/ephemeral_claim.h"
 #include "replication/retained_plan.h"
 #include "volume/claim_volume.h"
 #include "volume/cow/cow.h"
@@ -37,6 +38,7 @@ int retained_stop_pods(struct kept_pass *p, const json_t *volume, struct claim_v
     json_t *pod;
     size_t i;
     int rc = claim_volume_lock(lock, path, err) ?: replication_pods_at(p->keep, volume, path, &pods, err);
+    rc = rc ?: ephemeral_claim_refuse(pods, json_str_or_empty(volume, "spec", "claimRef", "name"), err);
     json_array_foreach(pods, i, pod)
     {
         if (!rc)

@@ -7,6 +7,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/claim_refusals.h"
+#include "helpers/ephemeral_claim.h"
 #include "object/storage.h"
 #include "object/storage_rebind.h"
 #include "object/storage_source.h"
@@ -237,8 +238,12 @@ static char *check_conversion(const struct rebind_view *v, const json_t *record)
 static char *check(const struct rebind_view *v, const json_t *record)
 {
     const char *other = json_str(record, "other");
+    struct err err;
     if (v->refusal)
         return mem_strdup(v->refusal);
+    if (ephemeral_claim_refuse(v->pods, kube_name(v->claim), &err) ||
+        ephemeral_claim_refuse(v->pods, kube_name(v->other), &err))
+        return mem_strdup(err.message);
     if (!v->majority)
         return mem_strdup("this server does not reach the majority of the servers");
     if (other && (strcmp(other, kube_uid(v->other)) != 0 || kube_deleting(v->other)))

@@ -242,6 +242,20 @@ static void test_objects_that_go_meanwhile(void **state)
     expect_failure("is not a request");
 }
 
+static void test_a_pod_that_would_take_its_claim_along_is_not_stopped(void **state)
+{
+    (void)state;
+    t.pods = jq("[{'metadata':{'name':'p','uid':'early'},'spec':{'nodeName':'a','volumes':["
+                "{'name':'v','ephemeral':{}},{'name':'w','persistentVolumeClaim':{'claimName':'db'}}]}}]");
+    expect(REBIND_DELETE, "p");
+    json_set_str(json_at(t.claim, "metadata"), "name", "p-v");
+    expect_failure("p-v is an ephemeral volume");
+    json_set_str(json_at(t.claim, "metadata"), "name", "db");
+    json_set_str(json_at(t.other, "metadata"), "name", "p-v");
+    annotate(t.volume, REBIND_RECORD, jq("{'id':'i','claim':'p-v'," STOPPED ",'volume':'new'}"));
+    expect_failure("p-v is an ephemeral volume");
+}
+
 static void test_a_minority_neither_begins_nor_gives_up(void **state)
 {
     (void)state;
@@ -297,6 +311,7 @@ static const struct CMUnitTest tests[] = {
     PLAN_TEST(test_a_mirrored_volume_needs_its_replica),
     PLAN_TEST(test_replicas_are_given_up_only_for_new_ones),
     PLAN_TEST(test_objects_that_go_meanwhile),
+    PLAN_TEST(test_a_pod_that_would_take_its_claim_along_is_not_stopped),
     PLAN_TEST(test_a_minority_neither_begins_nor_gives_up),
     PLAN_TEST(test_nothing_fails_after_the_update),
     PLAN_TEST(test_what_a_swap_refuses),
