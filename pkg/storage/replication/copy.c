@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "pack/disk_reserve.h"
 #include "replication/replication_internal.h"
+#include "volume/cow/cow.h"
 
 #include <endian.h>
 #include <libgen.h>
@@ -98,7 +99,7 @@ void copy_keep_only(const struct copy_place *at, const json_t *ids)
 
 struct restoring {
     const struct copy_place *at;
-    const char *folder;
+    const char *folder;  /* NULL: nothing is written that takes space of the node's disk */
     struct source index; /* at the next piece of the pack */
     uint64_t pieces_left;
     char *pack_piece, *file_piece;
@@ -169,7 +170,7 @@ static void add_demand(void *demand, const struct pack_listed *entry)
     image_demand_add(demand, entry->path, entry->mode, entry->size, !entry->first_name);
 }
 
-/* With a demand, nothing is written. */
+/* With a demand, nothing is written. An ext4 image has taken its space already, and may be filled. */
 static int read_copy(const struct copy_place *at, const struct blob *index, const char *folder,
                      struct image_demand *demand, struct err *err)
 {
@@ -178,7 +179,7 @@ static int read_copy(const struct copy_place *at, const struct blob *index, cons
     int rc = blob_read(at->blobs, at->shelf, index, &text, err);
     struct source_bytes bytes = {text.data, text.len};
     struct restoring r = {.at = at,
-                          .folder = folder,
+                          .folder = folder && !cow_is_ext4(folder) ? folder : NULL,
                           .index = source_of_bytes(&bytes),
                           .pack_piece = room,
                           .file_piece = room + PACK_PIECE};

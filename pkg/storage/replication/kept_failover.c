@@ -13,9 +13,9 @@
 #include "volume/cow/cow.h"
 #include "volume/local/storage_disk.h"
 
+#include <sys/param.h>
 #include <unistd.h>
 
-#define BYTES_PER_INODE 4096 /* see ext4_format */
 #define PROBE_MAX_US 20000000
 #define RANK_US (300 * REPLICATION_SECOND) /* for each node that comes first, and has not failed */
 
@@ -34,20 +34,27 @@ int kept_put_in_place(struct kept_pass *p, const char *unfinished, const char *p
                : err_set_errno(err, "rename %s", unfinished);
 }
 
-/* The size of a copy leaves out the inodes, so an image that runs out of them is made again. */
+static int unpack_once(struct kept_pass *p, const struct blob *index, const char *path, uint64_t bytes,
+                       struct err *err)
+{
+    return cow_remove(path, err)
+               ?: cow_make_directory(p->view.volume, path, bytes, err)
+                      ?: copy_restore(&p->place, index, path, err);
+}
+
+/* The size of a copy leaves out the inodes, so an image that is too small is made again for the files'
+ * demand. That leaves out the blocks of extended attributes, which the third attempt allows for. */
 static int unpack(struct kept_pass *p, const struct blob *index, const char *path, uint64_t bytes,
                   struct err *err)
 {
     struct image_demand demand = {0};
-    int rc =
-        cow_make_directory(p->view.volume, path, bytes, err) ?: copy_restore(&p->place, index, path, err);
+    int rc = unpack_once(p, index, path, bytes, err);
     if (rc != ERR_TOO_LARGE || !cow_is_ext4(path) || copy_demand(&p->place, index, &demand, NULL))
         return rc;
-    uint64_t for_inodes = (uint64_t)demand.inodes * BYTES_PER_INODE;
-    if (for_inodes <= bytes)
-        return rc;
-    rc = cow_remove(path, err) ?: cow_make_directory(p->view.volume, path, for_inodes, err);
-    return rc ?: copy_restore(&p->place, index, path, err);
+    int64_t capacity = storage_size(json_at(p->view.volume, "spec", "capacity"));
+    uint64_t needed = (uint64_t)image_demand_capacity(&demand, IMAGE_COPY_ON_WRITE, MAX(capacity, 0));
+    rc = unpack_once(p, index, path, needed, err);
+    return rc == ERR_TOO_LARGE && cow_is_ext4(path) ? unpack_once(p, index, path, 2 * needed, err) : rc;
 }
 
 /* Damage is found while a copy is read; what it has hit is fetched from the next node that has the same. */
