@@ -13,6 +13,7 @@
 #include "pack/disk_reclaim.h"
 #include "pack/disk_reserve.h"
 #include "volume/block/ext4.h"
+#include "volume/cow/cow.h"
 #include "volume/drivers/host_program.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/loop_image.h"
@@ -91,7 +92,7 @@ static int format(const struct size_limit_place *place, int64_t bytes, struct er
     if (access(image, F_OK) == 0)
         return 0;
     unlink(fresh);
-    int rc = allocate(place, fresh, bytes, MAY_PURGE_TRASH, err);
+    int rc = cow_create_file(fresh, err) ?: allocate(place, fresh, bytes, MAY_PURGE_TRASH, err);
     if (!rc)
         rc = host_program_run(argv, 0, err);
     if (!rc && rename(fresh, image) != 0)

@@ -7,6 +7,7 @@
 #include "image_host.h"
 #include "json_text.h"
 
+#include "object/storage.h"
 #include "volume/block/ext4.h"
 #include "volume/cow/subvolume.h"
 #include "volume/local/image_demand.h"
@@ -60,6 +61,47 @@ static void test_a_table_takes_updates_on_a_full_host(void **state)
     assert_int_equal(append(&h, CAPACITY_MIB / 4), ENOSPC);
     assert_int_equal(fsync(fd), 0);
     assert_int_equal(access(h.volume, W_OK), 0);
+}
+
+/* Returns the mount point of a second disk, which that program has formatted. */
+static char *add_disk(const char *mkfs, const char *option, const char *type)
+{
+    mem_auto char *file = mem_printf("%s/second.img", h.dir.path);
+    char *point = mem_printf("%s/second", h.dir.path);
+    flow_auto_fd int fd = open(file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    assert_int_equal(ftruncate(fd, 256 * MIB), 0);
+    assert_int_equal(host_program_run((const char *[]){mkfs, "-q", option, file, NULL}, 0, &error), 0);
+    assert_int_equal(loop_image_mount(file, point, type, "loop", &error), 0);
+    return point;
+}
+
+static json_t *small_volume_in(const char *dir)
+{
+    return jq("{'metadata':{'name':'l','annotations':{'" STORAGE_IMAGE_FORMAT "':'ext4'}},"
+              "'spec':{'local':{'path':'%s/l_0'},'capacity':{'storage':'32Mi'}}}",
+              dir);
+}
+
+static void test_a_size_limit_takes_updates_on_a_full_btrfs(void **state)
+{
+    (void)state;
+    static const char data[MIB] = {1};
+    make();
+    mem_auto char *disk = add_disk("mkfs.btrfs", "--nodiscard", "btrfs");
+    json_auto_t *volume = small_volume_in(disk);
+    mem_auto char *table = mem_printf("%s/rows", local_volume_path(volume));
+    assert_int_equal(size_limit_make(volume, LOCAL_LIMIT_ALWAYS, &error), 0);
+    int fd = open(table, O_WRONLY | O_CREAT | O_CLOEXEC, 0600), failures = 0;
+    for (int round = 0; round < 2; round++) {
+        for (off_t mib = 0; mib < 16; mib++)
+            failures += pwrite(fd, data, MIB, mib * MIB) != MIB || fsync(fd) != 0;
+        flow_auto_fd int filler = open_in(disk, "filler");
+        while (write(filler, data, MIB) > 0 && syncfs(filler) == 0)
+            ;
+    }
+    close(fd);
+    assert_int_equal(size_limit_end(volume, &error) || loop_image_unmount(disk, MNT_DETACH, &error), 0);
+    assert_int_equal(failures, 0);
 }
 
 /* Of a new file system in a sparse file: that of katena, or of mkfs' defaults. */
@@ -306,6 +348,7 @@ static void test_it_warns_when_inodes_run_out(void **state)
 
 static const struct CMUnitTest tests[] = {
     TEST(test_a_table_takes_updates_on_a_full_host),
+    TEST(test_a_size_limit_takes_updates_on_a_full_btrfs),
     TEST(test_it_holds_what_an_ext4_of_the_claims_size_holds),
     TEST(test_what_fits_is_known_in_advance),
     TEST(test_fstrim_leaves_no_holes),
