@@ -16,6 +16,9 @@
 #include <pthread.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#define IMAGE_INODES 8 /* for its file, mount point, link, directories and notes */
 
 struct volume_fit {
     uint64_t (*replica_space)(int64_t capacity);
@@ -85,6 +88,16 @@ static int check_image(enum cow_format format, uint64_t needed, uint64_t left, s
     return host_program_check(format == COW_EXT4 ? "mkfs.ext4" : "mkfs.btrfs", err);
 }
 
+/* btrfs has no fixed number of inodes, and reports 0. */
+static int check_inodes(const char *dir, struct err *err)
+{
+    struct statvfs fs;
+    if (statvfs(dir, &fs) != 0 || !fs.f_files || fs.f_favail >= IMAGE_INODES)
+        return 0;
+    return err_set(err, ERR_TOO_LARGE, "the disk of %s has only %ju free inodes", dir,
+                   (uintmax_t)fs.f_favail);
+}
+
 /* Where an image is only the default of a class of 0.11.0, a plain directory will do. */
 int volume_fit_check(struct volume_fit *fit, const json_t *volume, const json_t *class, struct err *err)
 {
@@ -95,7 +108,7 @@ int volume_fit_check(struct volume_fit *fit, const json_t *volume, const json_t 
     bool asks_for_image = format == COW_EXT4 && json_at(class, "parameters", "copyOnWrite");
     if (!is_shared && !is_limited && !asks_for_image && !storage_is_mirrored(volume))
         return 0;
-    if (volume_make_dirs(parent, 0755, err))
+    if (volume_make_dirs(parent, 0755, err) || check_inodes(parent, err))
         return err->code;
     if (storage_is_mirrored(volume))
         return check_image(format, replica_space(fit, capacity_of(volume)), space_left(fit, parent), err);

@@ -13,6 +13,7 @@
 #include "volume/local/image_demand.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/size_limit.h"
+#include "volume/local/volume_fit.h"
 
 #include <linux/fs.h>
 #include <sys/ioctl.h>
@@ -102,6 +103,27 @@ static void test_a_size_limit_takes_updates_on_a_full_btrfs(void **state)
     close(fd);
     assert_int_equal(size_limit_end(volume, &error) || loop_image_unmount(disk, MNT_DETACH, &error), 0);
     assert_int_equal(failures, 0);
+}
+
+static void test_an_image_does_not_fit_a_disk_without_inodes(void **state)
+{
+    (void)state;
+    make();
+    mem_auto char *disk = add_disk("mkfs.ext4", "-N128", "ext4");
+    json_auto_t *volume = small_volume_in(disk),
+                *classes =
+                    jq("[{'parameters':{'copyOnWrite':'true'}},{'parameters':{'sizeLimit':'Always'}}]");
+    struct volume_fit *fit = volume_fit_new(NULL);
+    for (size_t i = 0; i < json_array_size(classes); i++)
+        assert_int_equal(volume_fit_check(fit, volume, json_array_get(classes, i), &error), 0);
+    for (int i = 0, rc = 0; !rc; i++) {
+        mem_auto char *path = mem_printf("%s/%d", disk, i);
+        rc = mkfifo(path, 0600);
+    }
+    for (size_t i = 0; i < json_array_size(classes); i++)
+        assert_int_equal(volume_fit_check(fit, volume, json_array_get(classes, i), &error), ERR_TOO_LARGE);
+    volume_fit_free(fit);
+    assert_int_equal(loop_image_unmount(disk, MNT_DETACH, &error), 0);
 }
 
 /* Of a new file system in a sparse file: that of katena, or of mkfs' defaults. */
@@ -349,6 +371,7 @@ static void test_it_warns_when_inodes_run_out(void **state)
 static const struct CMUnitTest tests[] = {
     TEST(test_a_table_takes_updates_on_a_full_host),
     TEST(test_a_size_limit_takes_updates_on_a_full_btrfs),
+    TEST(test_an_image_does_not_fit_a_disk_without_inodes),
     TEST(test_it_holds_what_an_ext4_of_the_claims_size_holds),
     TEST(test_what_fits_is_known_in_advance),
     TEST(test_fstrim_leaves_no_holes),
