@@ -56,6 +56,13 @@ is_refused() { k events --for pvc/data-db-0 | grep "RebindFailed.*has to request
 wait_for 90 is_refused
 wait_equal 90 "start stop start" log
 check_equal "$(claim .spec.storageClassName)" local-path
+k create -f - <<Y
+{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: clone, annotations: {volume.kubernetes.io/selected-node: "$(k get pod db-0 -o 'jsonpath={.spec.nodeName}')"}},
+ spec: {storageClassName: convert-image, accessModes: [ReadWriteOnce], resources: {requests: {storage: 16Mi}},
+  dataSource: {kind: PersistentVolumeClaim, name: data-db-0}}}
+Y
+wait_contains 90 "create a claim that requests" k events --for pvc/clone
+k delete pvc clone
 k exec db-0 -- rm /data/large
 
 echo "the last write of a pod is in the new volume"

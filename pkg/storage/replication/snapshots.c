@@ -208,9 +208,17 @@ static void advise_size(const struct copy_place *at, const struct blob *index, c
     int64_t capacity = storage_size(json_at(claim, "spec", "resources", "requests"));
     struct image_demand demand = {0};
     struct err why;
-    if (link && (!image || cow_is_ext4(folder)) && !copy_demand(at, index, &demand, &why) &&
-        image_demand_check(&demand, image ? IMAGE_COPY_ON_WRITE : IMAGE_SIZE_LIMIT, capacity, &why))
+    enum image_kind kind = image ? IMAGE_COPY_ON_WRITE : IMAGE_SIZE_LIMIT;
+    if (!link || (image && !cow_is_ext4(folder)) || copy_demand(at, index, &demand, &why) ||
+        !image_demand_check(&demand, kind, capacity, &why))
+        return;
+    if (kube_annotation(claim, REBIND_CONVERTS))
         err_wrap(err, "%s", why.message);
+    else /* the request of a claim that is not bound cannot be changed */
+        err_wrap(
+            err,
+            "its files do not fit into an image of that size: create a claim that requests %jdMi instead",
+            (intmax_t)(image_demand_capacity(&demand, kind, capacity) >> 20));
 }
 
 int snapshots_fill(void *arg, const json_t *claim, const char *folder, struct err *err)
