@@ -30,18 +30,20 @@ type cluster struct {
 	token     string
 	timeout   time.Duration
 	run       string // a label that keeps this run's objects apart from those of earlier ones
+	warnings  warnings
 }
 
 // connection is one client's connection to an endpoint. It is kept alive, and made again when it breaks.
 type connection struct {
 	*cluster
+	endpoint   int
 	collection string
 	transport  *http.Transport
 }
 
 func (c *cluster) connect(endpoint int) *connection {
 	collection := fmt.Sprintf("%s/api/v1/namespaces/%s/configmaps", c.endpoints[endpoint], c.namespace)
-	return &connection{c, collection, &http.Transport{TLSClientConfig: c.tls.Clone(), DisableCompression: true}}
+	return &connection{c, endpoint, collection, &http.Transport{TLSClientConfig: c.tls.Clone(), DisableCompression: true}}
 }
 
 type fields = map[string]any
@@ -133,7 +135,11 @@ func (c *connection) send(ctx context.Context, m message) (*http.Response, error
 	if c.token != "" {
 		r.Header.Set("Authorization", "Bearer "+c.token)
 	}
-	return c.transport.RoundTrip(r)
+	answer, err := c.transport.RoundTrip(r)
+	if err == nil {
+		c.warnings.observe(c.endpoint, m, answer)
+	}
+	return answer, err
 }
 
 // do makes the request once. Go's transport repeats only a GET, or a request of which it has written nothing.
@@ -147,14 +153,16 @@ func (c *connection) do(q request) response {
 		return response{status: unsent, detail: err.Error()}
 	}
 	if err != nil {
-		return response{status: unknown, detail: err.Error()}
+		return response{status: unknown, lost: true, detail: err.Error()}
 	}
 	defer r.Body.Close()
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
-		return response{status: unknown, detail: err.Error()}
+		return response{status: unknown, warned: hasWarning(r), detail: err.Error()}
 	}
-	return c.decode(q.verb, r.StatusCode, body)
+	result := c.decode(q.verb, r.StatusCode, body)
+	result.warned = hasWarning(r)
+	return result
 }
 
 // decode leaves a body that it cannot read to the model, which rejects a success without an object.

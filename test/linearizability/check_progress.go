@@ -2,7 +2,10 @@
 
 package main
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
 
 const (
 	writesMin          = 20 // successful ones, for each endpoint
@@ -12,6 +15,7 @@ const (
 
 type tally struct {
 	total, definite int
+	warned          int   // successful writes with the warning, if they are to be merged
 	writes          []int // successful ones, by endpoint
 	successes       map[verb]int
 	lastFailure     string
@@ -19,6 +23,22 @@ type tally struct {
 
 func newTally(endpoints int) *tally {
 	return &tally{writes: make([]int, endpoints), successes: map[verb]int{}}
+}
+
+// addInPartition is add for mergeWarnings, where a response with the warning is no progress.
+func (t *tally) addInPartition(o operation) {
+	if o.response.warned && o.succeeded() && !o.verb.reads() {
+		t.warned++
+	}
+	t.add(o.inPartition())
+}
+
+// checkPartition: a server that is cut off has to go on serving people.
+func (t *tally) checkPartition() error {
+	if t.warned == 0 {
+		return errors.New("no write was acknowledged with the warning")
+	}
+	return nil
 }
 
 func (t *tally) add(o operation) {
@@ -77,6 +97,9 @@ func checkWatchProgress(streams []stream, endpoints int, faults bool) error {
 
 func (t *tally) String() string {
 	text := fmt.Sprintf("%d requests; acknowledged writes by endpoint: %v", t.total, t.writes)
+	if t.warned > 0 {
+		text += fmt.Sprintf(", and %d with the warning", t.warned)
+	}
 	if t.definite < t.total {
 		text += fmt.Sprintf("; %d without a definite response, the last: %s", t.total-t.definite, t.lastFailure)
 	}

@@ -104,10 +104,13 @@ func (e event) causes() (acknowledged, uncertain cause) {
 	return cause{e.name, false, e.object}, cause{e.name, false, object{value: e.value}}
 }
 
-// noEventInvented: each event has a write of its own.
+// noEventInvented: each event has a write of its own. A merged write may leave the value as it was.
 func noEventInvented(h history, s stream) error {
-	writes := map[cause]int{}
+	writes, merges, known := map[cause]int{}, map[string]int{}, newCache(s)
 	for _, o := range h.operations {
+		if o.replayed && o.verb != remove {
+			merges[o.name]++
+		}
 		if o.uncertain() {
 			writes[cause{o.name, o.verb == remove, object{value: o.value}}]++
 		} else if o.succeeded() && !o.verb.reads() {
@@ -119,9 +122,12 @@ func noEventInvented(h history, s stream) error {
 		case writes[acknowledged] > 0:
 		case writes[uncertain] > 0:
 			writes[uncertain]--
+		case e.kind == modified && e.value == known[e.name].value && merges[e.name] > 0:
+			merges[e.name]--
 		default:
 			return fmt.Errorf("sent an event that no write explains:\n  %v", e)
 		}
+		known.take(e)
 	}
 	return nil
 }

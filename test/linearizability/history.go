@@ -53,6 +53,8 @@ type response struct {
 	object                   // a delete returns only the UID, and a list its own version
 	items  map[string]object // of a list
 	detail string            // why the request failed
+	warned bool              // it has the warning of a server without a quorum
+	lost   bool              // not even its header has arrived
 }
 
 type operation struct {
@@ -60,7 +62,7 @@ type operation struct {
 	response         response
 	client, endpoint int
 	call, done       time.Duration
-	replayed         bool // it went to the endpoint of minority.go
+	replayed         bool // it is a write that may be merged after a partition
 }
 
 func (o operation) succeeded() bool {
@@ -107,6 +109,7 @@ type history struct {
 	operations []operation // in the order of their calls
 	streams    []stream
 	terms      []term
+	warnings   map[int]string // the first one of each endpoint
 }
 
 func (o object) String() string {
@@ -153,8 +156,12 @@ func (o operation) result() string {
 }
 
 func (o operation) String() string {
-	return fmt.Sprintf("%8.1f..%.1f ms  client %d endpoint %d  %v -> %s",
+	text := fmt.Sprintf("%8.1f..%.1f ms  client %d endpoint %d  %v -> %s",
 		o.call.Seconds()*1000, o.done.Seconds()*1000, o.client+1, o.endpoint+1, o.request, o.result())
+	if o.response.warned {
+		text += " (no quorum)"
+	}
+	return text
 }
 
 func (h history) String() string {

@@ -84,9 +84,8 @@ func checkTerms(terms []term) (violations []string) {
 type candidate struct {
 	*connection
 	*election
-	endpoint int
-	seen     lease
-	seenAt   time.Time
+	seen   lease
+	seenAt time.Time
 }
 
 // exchange returns 0 if there was no definite response.
@@ -150,7 +149,7 @@ func (c *candidate) compete(ctx context.Context) {
 func (e *election) candidate(c *cluster, endpoint int) *candidate {
 	connection := c.connect(endpoint)
 	connection.collection = fmt.Sprintf("%s/apis/coordination.k8s.io/v1/namespaces/%s/leases", c.endpoints[endpoint], c.namespace)
-	return &candidate{connection: connection, election: e, endpoint: endpoint}
+	return &candidate{connection: connection, election: e}
 }
 
 // hold returns when the context ends. A Lease that could not be created shows as a lack of progress.

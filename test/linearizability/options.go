@@ -16,11 +16,12 @@ import (
 
 type options struct {
 	*cluster
-	clients, minority  int
-	duration, patience time.Duration
-	faults             bool
-	seed               uint64
-	output, until      string
+	clients                      int
+	mode                         warningMode
+	duration, patience, interval time.Duration
+	faults                       bool
+	seed                         uint64
+	output, until                string
 }
 
 func parseOptions() (options, error) {
@@ -35,13 +36,17 @@ func parseOptions() (options, error) {
 	flag.DurationVar(&o.patience, "patience", time.Minute, "how much longer they may need for enough successes, and the watches for the last event")
 	flag.DurationVar(&o.timeout, "timeout", 10*time.Second, "the time after which the outcome of a request is unknown")
 	flag.BoolVar(&o.faults, "faults", false, "allow endpoints to be unavailable, and watches to expire")
-	flag.IntVar(&o.minority, "minority", 0, "with -faults: the `number` of an endpoint, from 1, that may answer from its own state")
+	mode := flag.String("warnings", string(rejectWarnings), "the `mode` for the warning of a server without a quorum: reject, ignore or merge")
+	flag.DurationVar(&o.interval, "interval", 0, "how long a client rests before it turns to another object")
 	flag.Uint64Var(&o.seed, "seed", uint64(rand.Uint32()), "the seed of the clients' choices")
 	flag.StringVar(&o.output, "output", "", "a `file` for the whole history, as text")
 	flag.Parse()
 	o.endpoints = flag.Args()
 	if len(o.endpoints) == 0 || *ca == "" || (*certificate == "") == (*token == "") {
 		return o, errors.New("name the URLs of the endpoints, -ca, and either -certificate or -token; see -help")
+	}
+	if o.mode = warningMode(*mode); o.mode != rejectWarnings && o.mode != ignoreWarnings && o.mode != mergeWarnings {
+		return o, errors.New("-warnings takes reject, ignore or merge")
 	}
 	return o, errors.Join(o.loadCA(*ca), o.loadIdentity(*certificate, *token))
 }

@@ -22,6 +22,9 @@ const (
 	groupUncertainMax = 8
 )
 
+// Only so many objects of a group are written through an endpoint that is known to be cut off. The others keep the exact model.
+const groupMerged = 2
+
 const untilMax = 5 * time.Minute // the test that should create the file may have failed
 
 type group struct {
@@ -41,6 +44,8 @@ type recorder struct {
 	options
 	start    time.Time
 	election election
+	stalls   []stalls       // by endpoint
+	working  sync.WaitGroup // the clients, and their overdue requests
 
 	mutex               sync.Mutex
 	waited              time.Duration // for the file of -until
@@ -78,15 +83,30 @@ func (r *recorder) perform(c *connection, o operation) operation {
 	o.call = time.Since(r.start)
 	o.response = c.do(o.request)
 	o.done = time.Since(r.start)
-	if o.endpoint+1 == r.minority {
-		r.add(o.tentative())
+	r.add(o)
+	return o
+}
+
+// attempt is perform for a client. It returns false if the client has no response to go on from. With mergeWarnings, that
+// includes one with the warning, whose version and UID could mean something else on the other side.
+func (r *recorder) attempt(c *connection, o operation) (operation, bool) {
+	if !r.faults {
+		o = r.perform(c, o)
 	} else {
-		r.add(o)
+		s, request := &r.stalls[o.endpoint], o
+		wait, ok := s.admit(time.Now())
+		if !ok {
+			time.Sleep(time.Millisecond) // all endpoints may stall
+			return o, false
+		}
+		if o, ok = s.run(&r.working, wait, func() operation { return r.perform(c, request) }); !ok {
+			return o, false
+		}
 	}
 	if !o.definite() {
 		time.Sleep(retryPause)
 	}
-	return o
+	return o, o.definite() && !(r.mode == mergeWarnings && o.response.warned)
 }
 
 func (r *recorder) add(o operation) {
@@ -96,7 +116,12 @@ func (r *recorder) add(o operation) {
 		o.name = ""
 	}
 	r.operations = append(r.operations, o)
-	r.tally.add(o)
+	if r.mode == mergeWarnings {
+		r.tally.addInPartition(o)
+		o = o.inPartition()
+	} else {
+		r.tally.add(o)
+	}
 	r.requests++
 	if o.uncertain() {
 		r.uncertain++
@@ -112,21 +137,27 @@ func (r *recorder) runClient(client int) {
 		connections = append(connections, r.connect(endpoint))
 	}
 	memories := map[string]*memory{}
-	o := operation{client: client}
+	endpoint := 0
 	for g := r.currentGroup(); g != nil; g = r.currentGroup() {
-		name := g.objects[w.random.IntN(groupSize)]
+		index := w.random.IntN(groupSize)
+		name := g.objects[index]
 		if memories[name] == nil {
 			memories[name] = &memory{missing: true}
 		}
 		for again := true; again; {
 			before := *memories[name]
-			o.request = w.next(before)
-			o.group, o.name = g, name
-			o.endpoint = (o.endpoint + 1 + w.random.IntN(max(len(connections)-1, 1))) % len(connections)
-			o = r.perform(connections[o.endpoint], o)
-			memories[name].learn(o)
-			again = o.definite() && (!o.verb.reads() || *memories[name] != before)
+			o := operation{request: w.next(before), client: client}
+			endpoint = (endpoint + 1 + w.random.IntN(max(len(connections)-1, 1))) % len(connections)
+			if r.mode == mergeWarnings && index >= groupMerged && r.warnings.cutOff(endpoint) {
+				o.request = request{verb: get}
+			}
+			o.group, o.name, o.endpoint = g, name, endpoint
+			if o, again = r.attempt(connections[endpoint], o); again {
+				memories[name].learn(o)
+				again = !o.verb.reads() || *memories[name] != before
+			}
 		}
+		time.Sleep(r.interval)
 	}
 }
 
@@ -135,20 +166,22 @@ func (r *recorder) writeMarker(ctx context.Context) {
 	marker := request{verb: apply, group: &group{name: markerName}, name: markerName, value: markerName}
 	for attempt := 0; ctx.Err() == nil; attempt++ {
 		endpoint := attempt % len(r.endpoints)
-		if endpoint+1 != r.minority && r.perform(r.connect(endpoint), operation{request: marker, endpoint: endpoint}).definite() {
+		o := r.perform(r.connect(endpoint), operation{request: marker, endpoint: endpoint})
+		if o.definite() && !(r.mode == mergeWarnings && o.response.warned) {
 			return
 		}
+		time.Sleep(retryPause)
 	}
 }
 
 func record(o options) (history, *recorder) {
-	r := &recorder{options: o, tally: newTally(len(o.endpoints))}
+	r := &recorder{options: o, tally: newTally(len(o.endpoints)), stalls: make([]stalls, len(o.endpoints))}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	var watching, working sync.WaitGroup
+	var watching sync.WaitGroup
 	var watchers []*watcher
 	for endpoint := range o.endpoints {
-		w := &watcher{connection: o.connect(endpoint), endpoint: endpoint}
+		w := &watcher{connection: o.connect(endpoint)}
 		w.list()
 		watchers = append(watchers, w)
 		watching.Go(func() { w.follow(ctx) })
@@ -158,15 +191,15 @@ func record(o options) (history, *recorder) {
 	electing, endElection := context.WithCancel(ctx)
 	watching.Go(func() { r.election.hold(electing, o.cluster) })
 	for client := range o.clients {
-		working.Go(func() { r.runClient(client) })
+		r.working.Go(func() { r.runClient(client) })
 	}
-	working.Wait()
+	r.working.Wait()
 	endElection()
 	time.AfterFunc(o.patience, cancel)
 	r.writeMarker(ctx)
 	watching.Wait()
 
-	h := history{operations: r.operations, terms: r.election.terms}
+	h := history{operations: r.operations, terms: r.election.terms, warnings: o.warnings.first}
 	slices.SortFunc(h.operations, func(a, b operation) int { return cmp.Compare(a.call, b.call) })
 	for _, w := range watchers {
 		h.streams = append(h.streams, w.streams...)

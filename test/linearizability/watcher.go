@@ -17,9 +17,8 @@ const (
 
 type watcher struct {
 	*connection
-	endpoint int
-	streams  []stream
-	open     bool // the last stream can be continued
+	streams []stream
+	open    bool // the last stream can be continued
 }
 
 // list begins a stream, if the endpoint responds.
