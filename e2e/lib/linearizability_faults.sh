@@ -5,12 +5,16 @@
 LINEAR_FAULTS=(cut one_way pause crash)
 
 linear_voters() { net_acting "${LINEAR_OTHERS[0]}"; }
-linear_versions() { nk "${LINEAR_OTHERS[0]}" get configmaps -o 'jsonpath={.items[*].metadata.resourceVersion}'; }
-linear_has_changed() { [ "$(linear_versions)" != "$1" ]; }
+linear_versions() { nk "$1" get configmaps -o 'jsonpath={.items[*].metadata.resourceVersion}'; }
+linear_has_changed() { (check_output_differs "$2" linear_versions "$1"); }
 
-# linear_await_writes: until the clients' writes have been seen to succeed a few times.
+# linear_await_writes_at I: until that server has shown the clients' writes to succeed a few times.
+linear_await_writes_at() {
+    for _ in 1 2 3; do wait_for 90 linear_has_changed "$1" "$(linear_versions "$1")"; done
+}
+
 linear_await_writes() {
-    for _ in 1 2 3; do wait_for 90 linear_has_changed "$(linear_versions)"; done
+    linear_await_writes_at "${LINEAR_OTHERS[0]}"
 }
 
 # linear_outage VOTERS: waits until the others miss the victims, and have served clients without them.
@@ -19,13 +23,19 @@ linear_outage() {
     linear_await_writes
 }
 
+# linear_partition VOTERS: lets the partition last until both sides have served the clients that they should.
+linear_partition() {
+    linear_outage "$1"
+    [ "$LINEAR_MODE" != merge ] || linear_await_writes_at "${LINEAR_VICTIMS[0]}"
+    net_heal
+}
+
 # Victims lose the witness too: two halves that reach it are outside the guarantee.
 linear_fault_cut() {
     local i
     for i in "${LINEAR_VICTIMS[@]}"; do net_lose_gateway "$i"; done
     net_cut "${LINEAR_OTHERS[*]} ${LINEAR_AGENT:-}" "${LINEAR_VICTIMS[*]} ${LINEAR_AGENT:-}"
-    linear_outage "$1"
-    net_heal
+    linear_partition "$1"
 }
 
 linear_fault_one_way() {
@@ -34,8 +44,7 @@ linear_fault_one_way() {
         net_lose_gateway "$i"
         for k in "${LINEAR_OTHERS[@]}"; do net_cut_from "$i" "$k"; done
     done
-    linear_outage "$1"
-    net_heal
+    linear_partition "$1"
 }
 
 linear_fault_pause() {
@@ -52,19 +61,53 @@ linear_fault_crash() {
     for i in "${LINEAR_VICTIMS[@]}"; do net_node_start "$i"; done
 }
 
-# linear_accepted_under_faults OPTION...: one history for each kind of fault, which lasts beyond its repair.
+# linear_choose_victims I...: among the servers that are running.
+linear_choose_victims() {
+    local i
+    LINEAR_VICTIMS=("$@") LINEAR_OTHERS=()
+    for i in $(seq "$NET_COUNT"); do
+        if net_alive "$i" && [[ " $* ${LINEAR_AGENT:-} " != *" $i "* ]]; then LINEAR_OTHERS+=("$i"); fi
+    done
+}
+
+# linear_await_voters COUNT: until all servers see each other again, and have served clients.
+linear_await_voters() {
+    local i
+    for i in "${LINEAR_OTHERS[@]}" "${LINEAR_VICTIMS[@]}"; do wait_equal 90 "$1" net_acting "$i"; done
+    linear_await_writes
+}
+
+# linear_warnings CLIENT FAULT: prints what the warning of a server without a quorum means for the history.
+linear_warnings() {
+    case $1:$2 in
+    person:cut | person:one_way) echo merge ;;
+    program:cut | program:one_way) echo ignore ;;
+    *) echo reject ;;
+    esac
+}
+
+# linear_accepted_under_faults person|program [OPTION...]: one history for each of LINEAR_FAULTS, or of the variable FAULTS,
+# which lasts beyond its repair. The timeout is longer than a request may wait for its server to find that it is cut off.
 linear_accepted_under_faults() {
-    local fault voters checker i
+    local fault voters checker identity=("${LINEAR_PROGRAM[@]}") LINEAR_MODE
+    [ "$1" = program ] || identity=("${LINEAR_ADMIN[@]}")
     voters=$(linear_voters)
-    for fault in "${LINEAR_FAULTS[@]}"; do
-        echo "$fault"
+    for fault in ${FAULTS:-${LINEAR_FAULTS[*]}}; do
+        echo "$(date -u +%T.%3N) $fault, for a $1"
+        LINEAR_MODE=$(linear_warnings "$1" "$fault")
         rm -f repaired
-        linear_accepted "$@" -faults -timeout 4s -until repaired &
+        linear_accepted "${identity[@]}" -faults -warnings "$LINEAR_MODE" -timeout 15s -until repaired "${@:2}" &
         checker=$!
         linear_await_writes
         "linear_fault_$fault" "$voters"
-        for i in "${LINEAR_OTHERS[@]}" "${LINEAR_VICTIMS[@]}"; do wait_equal 90 "$voters" net_acting "$i"; done
+        linear_await_voters "$voters"
         touch repaired
         wait $checker
     done
+}
+
+# linear_accepted_under_faults_for_all [OPTION...]: for both clients, unless the variable CLIENTS names one.
+linear_accepted_under_faults_for_all() {
+    local client
+    for client in ${CLIENTS:-program person}; do linear_accepted_under_faults "$client" "$@"; done
 }

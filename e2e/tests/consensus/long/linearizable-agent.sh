@@ -1,5 +1,5 @@
 # Clients on an agent see one copy of the data. An agent has no API port: its endpoint is the Service "kubernetes", for
-# which its proxy picks a server for each connection. A service account also does while a server fails.
+# which its proxy picks a server for each connection. They also do while a server fails.
 #
 # Tier: long
 # Areas: consensus, api, agents
@@ -16,4 +16,6 @@ LINEAR_ENTER=(in_net 4)
 LINEAR_ENDPOINTS+=("$service")
 linear_accepted_for_all -duration 10s
 LINEAR_OTHERS=(1 2) LINEAR_VICTIMS=(3) LINEAR_AGENT=4
-linear_accepted_under_faults "${LINEAR_PROGRAM[@]}"
+linear_accepted_under_faults program
+LINEAR_FAULTS=(pause crash) # in a partition, the checker has to know which server a watch is connected to
+linear_accepted_under_faults person

@@ -1,5 +1,5 @@
-# Five servers with a committee of three behave like one copy of the data, also through those that do not vote. For a service
-# account they also do while a voter fails.
+# Five servers with a committee of three behave like one copy of the data, also through those that do not vote. They also do
+# while a voter fails.
 #
 # Tier: long
 # Areas: consensus, api
@@ -14,6 +14,5 @@ has_committee() { voters "$1" | grep -Ex '[1-5] [1-5] [1-5]'; }
 for i in 1 2 3 4 5; do wait_for 120 has_committee "$i"; done
 linear_accepted_for_all -duration 10s
 
-LINEAR_VICTIMS=("$(voters 1 | cut -d' ' -f3)")
-mapfile -t LINEAR_OTHERS < <(seq 5 | grep -vx "${LINEAR_VICTIMS[0]}")
-linear_accepted_under_faults "${LINEAR_PROGRAM[@]}"
+linear_choose_victims "$(voters 1 | cut -d' ' -f3)"
+linear_accepted_under_faults_for_all

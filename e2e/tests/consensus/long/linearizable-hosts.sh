@@ -1,4 +1,4 @@
-# A service account sees one copy of the data while the disk of one of three servers stalls or is damaged, or its clock jumps.
+# Clients see one copy of the data while the disk of one of three servers stalls or is damaged, or its clock jumps.
 #
 # Tier: long
 # Areas: consensus, api
@@ -43,4 +43,4 @@ linear_fault_damage() {
     done
 }
 
-linear_accepted_under_faults "${LINEAR_PROGRAM[@]}"
+linear_accepted_under_faults_for_all

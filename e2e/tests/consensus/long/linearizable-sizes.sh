@@ -1,5 +1,5 @@
 # Two connected servers behave like one copy of the data, and so do five, where a quorum is more than a writer and one peer.
-# For a service account they also do while one of the two fails, or two of the five.
+# They also do while two of the five fail, and for a service account while one of the two fails.
 #
 # Tier: long
 # Areas: consensus, api
@@ -12,10 +12,10 @@ echo "2 servers"
 linear_servers 2
 linear_accepted_for_all -duration 10s
 LINEAR_OTHERS=(1) LINEAR_VICTIMS=(2)
-linear_accepted_under_faults "${LINEAR_PROGRAM[@]}"
+linear_accepted_under_faults program -warnings ignore # the other one has no quorum either
 
 echo "5 servers"
 linear_servers 5
 linear_accepted_for_all -duration 10s
 LINEAR_OTHERS=(1 2 3) LINEAR_VICTIMS=(4 5)
-linear_accepted_under_faults "${LINEAR_PROGRAM[@]}"
+linear_accepted_under_faults_for_all
