@@ -5,12 +5,19 @@
 LINEAR_FAULTS=(cut one_way pause crash)
 
 linear_voters() { net_acting "${LINEAR_OTHERS[0]}"; }
-linear_versions() { nk "$1" get configmaps -o 'jsonpath={.items[*].metadata.resourceVersion}'; }
-linear_has_changed() { (check_output_differs "$2" linear_versions "$1"); }
+
+# linear_values I: a digest of what the clients have written, as that server shows it. curl is cheaper than kubectl.
+linear_values() (
+    set -o pipefail
+    curl -sf -m 20 --noproxy '*' --cacert ca.pem --cert admin.pem "https://10.99.0.$1:6443/api/v1/namespaces/default/configmaps" |
+        grep -o '"value": *"[^"]*"' | cksum
+)
+linear_has_changed() (check_output_differs "$2" linear_values "$1")
 
 # linear_await_writes_at I: until that server has shown the clients' writes to succeed a few times.
 linear_await_writes_at() {
-    for _ in 1 2 3; do wait_for 90 linear_has_changed "$1" "$(linear_versions "$1")"; done
+    wait_for 90 linear_values "$1"
+    for _ in 1 2 3; do wait_for 90 linear_has_changed "$1" "$(linear_values "$1")"; done
 }
 
 linear_await_writes() {

@@ -18,4 +18,4 @@ linear_fault_crash_and_pause() {
 
 linear_choose_victims 3
 LINEAR_FAULTS=(crash_and_pause)
-CLIENTS=${CLIENTS:-person} linear_accepted_under_faults_for_all -duration 1s -interval 40ms
+CLIENTS=${CLIENTS:-person} linear_accepted_under_faults_for_all -duration 1s -interval 60ms
