@@ -104,11 +104,11 @@ func (e event) causes() (acknowledged, uncertain cause) {
 	return cause{e.name, false, e.object}, cause{e.name, false, object{value: e.value}}
 }
 
-// noEventInvented: each event has a write of its own. A merged write may leave the value as it was.
+// noEventInvented: each event has a write of its own. A merged write that loses, also a delete, may only renew the version.
 func noEventInvented(h history, s stream) error {
 	writes, merges, known := map[cause]int{}, map[string]int{}, newCache(s)
 	for _, o := range h.operations {
-		if o.replayed && o.verb != remove {
+		if o.replayed {
 			merges[o.name]++
 		}
 		if o.uncertain() {

@@ -89,6 +89,12 @@ func TestWatchesWithAQuorumAreCheckedInAPartition(t *testing.T) {
 	expect("", stream{endpoint: 1, events: []event{addedA, ev(modified, "m", 20)}})
 }
 
+func TestOnlyAMergedWriteExplainsARewrite(t *testing.T) {
+	s := watched(addedA, ev(modified, "a", 20))
+	expectViolation(t, "", afterCreation(removed().warned().inPartition()), s)
+	expectViolation(t, "no write explains", afterCreation(got("a", 10).warned().inPartition()), s)
+}
+
 func TestPartitionNeedsAWriteWithTheWarning(t *testing.T) {
 	counts := newTally(1)
 	for _, o := range []operation{wrote(patch, "b", 11), got("b", 11).warned(), failed(request{verb: create}, 409).warned()} {
