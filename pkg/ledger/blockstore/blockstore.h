@@ -175,6 +175,7 @@ int blockstore_import_begin(struct blockstore_import **out, const char *dir, con
                             const uint8_t chain_id[HASH_SIZE], struct err *err);
 const struct block_header *blockstore_import_header(const struct blockstore_import *import);
 size_t blockstore_import_chunks(const struct blockstore_import *import);
+/* Reads the chunk from the disk and verifies it. */
 bool blockstore_import_has(const struct blockstore_import *import, size_t index);
 int blockstore_import_chunk(struct blockstore_import *import, size_t index, const void *bytes, size_t len,
                             struct err *err);

@@ -33,7 +33,6 @@ struct blockstore_import {
     char *dir;
     int dir_fd, lock_fd, import_fd;
     struct snapshot_manifest manifest;
-    bool *has; /* of each chunk */
 };
 
 /* ---- chunks ---- */
@@ -52,7 +51,7 @@ static bool is_chunk(const struct snapshot_chunk *chunk, const void *bytes, size
 }
 
 /* ERR_NOT_FOUND when it is not there, or not whole. */
-static int chunk_load(struct blockstore_import *import, size_t index, struct buf *out, struct err *err)
+static int chunk_load(const struct blockstore_import *import, size_t index, struct buf *out, struct err *err)
 {
     const struct snapshot_chunk *chunk = &import->manifest.chunks[index];
     char name[CHUNK_NAME_MAX];
@@ -71,7 +70,6 @@ static int chunk_load(struct blockstore_import *import, size_t index, struct buf
     if (whole && is_chunk(chunk, out->data, out->len))
         return 0;
     unlinkat(import->import_fd, name, 0);
-    import->has[index] = false;
     return err_set(err, ERR_NOT_FOUND, "chunk %zu of the snapshot is missing", index);
 }
 
@@ -120,8 +118,8 @@ static int open_dirs(struct blockstore_import *import, struct err *err)
     return import->import_fd < 0 ? err_set_errno(err, "cannot open %s/import", import->dir) : 0;
 }
 
-/* Looks which chunks are there, whole, and removes what the manifest does not name. */
-static int find_chunks(struct blockstore_import *import, struct err *err)
+/* Removes what the manifest does not name. */
+static int remove_other_chunks(struct blockstore_import *import, struct err *err)
 {
     struct bytemap known = BYTEMAP_INIT;
     const struct snapshot_manifest *m = &import->manifest;
@@ -130,22 +128,14 @@ static int find_chunks(struct blockstore_import *import, struct err *err)
     int fd = openat(import->dir_fd, "import", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *dir = fd < 0 ? NULL : fdopendir(fd);
     int rc = dir ? 0 : err_set_errno(err, "cannot list %s/import", import->dir);
-    buf_auto struct buf bytes = BUF_INIT;
-    for (struct dirent *entry; dir && !rc && (entry = readdir(dir));) {
+    for (struct dirent *entry; dir && (entry = readdir(dir));) {
         uint8_t hash[HASH_SIZE];
         char digits[2 * HASH_SIZE + 1] = "";
         memcpy(digits, entry->d_name, strnlen(entry->d_name, sizeof(digits) - 1));
         if (entry->d_name[0] == '.' || !strcmp(entry->d_name, "new"))
             continue;
-        uint32_t at =
-            hex_decode(hash, HASH_SIZE, digits) ? bytemap_get(&known, hash, HASH_SIZE) : BYTEMAP_NONE;
-        if (at == BYTEMAP_NONE) {
+        if (!hex_decode(hash, HASH_SIZE, digits) || bytemap_get(&known, hash, HASH_SIZE) == BYTEMAP_NONE)
             unlinkat(import->import_fd, entry->d_name, 0);
-            continue;
-        }
-        rc = chunk_load(import, at, &bytes, err);
-        import->has[at] = !rc;
-        rc = rc == ERR_NOT_FOUND ? 0 : rc;
     }
     if (dir)
         closedir(dir);
@@ -162,7 +152,6 @@ static void import_free(struct blockstore_import *import)
     if (import->dir_fd >= 0)
         close(import->dir_fd);
     snapshot_manifest_free(&import->manifest);
-    free(import->has);
     free(import->dir);
     free(import);
 }
@@ -178,9 +167,8 @@ int blockstore_import_begin(struct blockstore_import **out, const char *dir, con
         rc = snapshot_manifest_check(&import->manifest, chain_id, err);
     if (!rc)
         rc = open_dirs(import, err);
-    import->has = mem_calloc(import->manifest.chunk_count + 1, sizeof(*import->has));
     if (!rc)
-        rc = find_chunks(import, err);
+        rc = remove_other_chunks(import, err);
     if (rc < 0) {
         import_free(import);
         return rc;
@@ -206,7 +194,8 @@ size_t blockstore_import_chunks(const struct blockstore_import *import)
 
 bool blockstore_import_has(const struct blockstore_import *import, size_t index)
 {
-    return index < import->manifest.chunk_count && import->has[index];
+    buf_auto struct buf bytes = BUF_INIT;
+    return index < import->manifest.chunk_count && !chunk_load(import, index, &bytes, NULL);
 }
 
 int blockstore_import_chunk(struct blockstore_import *import, size_t index, const void *bytes, size_t len,
@@ -217,9 +206,7 @@ int blockstore_import_chunk(struct blockstore_import *import, size_t index, cons
     const struct snapshot_chunk *chunk = &import->manifest.chunks[index];
     if (!is_chunk(chunk, bytes, len))
         return err_set(err, ERR_CORRUPT, "chunk %zu of the snapshot does not match the manifest", index);
-    int rc = import->has[index] ? 0 : chunk_save(import, chunk, bytes, err);
-    import->has[index] |= !rc;
-    return rc;
+    return chunk_save(import, chunk, bytes, err);
 }
 
 void blockstore_import_abort(struct blockstore_import *import)
@@ -400,15 +387,9 @@ int import_complete(int dir_fd, struct err *err)
 
 int blockstore_import_finish(struct blockstore_import *import, struct err *err)
 {
-    int rc = 0;
-    for (size_t i = 0; !rc && i < import->manifest.chunk_count; i++)
-        if (!import->has[i])
-            rc = err_set(err, ERR_NOT_FOUND, "chunk %zu of the snapshot is missing", i);
-    if (!rc) {
-        rc = make_store(import, err);
-        if (rc == ERR_CORRUPT)
-            dir_remove(import->dir_fd, "import", NULL); /* it cannot become right */
-    }
+    int rc = make_store(import, err);
+    if (rc == ERR_CORRUPT)
+        dir_remove(import->dir_fd, "import", NULL); /* it cannot become right */
     if (!rc && (renameat(import->import_fd, "new", import->dir_fd, BLOCKSTORE_READY) < 0 ||
                 fsync(import->dir_fd) < 0))
         rc = err_set_errno(err, "cannot sync the imported store to disk");

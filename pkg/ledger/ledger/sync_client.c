@@ -25,10 +25,9 @@
 struct source {
     uint8_t key[TX_KEY_SIZE];
     bool up;
-    bool late;        /* it was passed over while its manifest was awaited */
     bool has;         /* the snapshot that we fetch */
     int64_t asked_us; /* for a manifest; 0: not */
-    int64_t away_us;  /* passed over until then */
+    int64_t away_us;  /* it is not asked for a manifest before then */
     size_t under_way;
     bool metered;
     int64_t held_us; /* when it was last sent HOLD */
@@ -50,8 +49,9 @@ struct ledger_sync {
     uint8_t id[HASH_SIZE];
     struct chunk *chunks;
     size_t chunk_count, have_count, first_missing;
-    bool expired; /* see struct ledger_sync_range */
-    bool slow;    /* this node has exceeded SLOW_US */
+    bool expired;       /* see struct ledger_sync_range */
+    bool slow;          /* this node has exceeded SLOW_US, or a source has not waited for it */
+    int64_t arrived_us; /* of the event that is being handled */
 };
 
 /* ---- output ---- */
@@ -104,6 +104,15 @@ static void renew_hold(struct ledger_sync *sync, struct source *source, int64_t 
         return;
     source->held_us = now_us;
     send_frame(sync, source, SYNC_HOLD, 0);
+}
+
+/* Between the steps of handling an event, which can take minutes together. */
+static void renew_holds(struct ledger_sync *sync)
+{
+    int64_t now_us = clock_mono_us();
+    sync->slow |= now_us - sync->arrived_us > SLOW_US;
+    for (size_t i = 0; i < sync->source_count; i++)
+        renew_hold(sync, &sync->sources[i], now_us);
 }
 
 /* A manifest is large, so a metered source is asked only while there is no other. */
@@ -163,7 +172,7 @@ static void ask_chunks(struct ledger_sync *sync, int64_t now_us)
         for (size_t i = 0; i < sync->source_count && under_way < ALL_ASKED_MAX; i++) {
             struct source *source = &sync->sources[i];
             size_t index;
-            if (!source->up || !source->has || source->away_us > now_us || source->under_way >= ASKED_MAX ||
+            if (!source->up || !source->has || source->under_way >= ASKED_MAX ||
                 (source->metered && skips_metered) || !next_missing(sync, &index))
                 continue;
             sync->chunks[index].source = (uint32_t)i;
@@ -178,7 +187,6 @@ static void ask_chunks(struct ledger_sync *sync, int64_t now_us)
 
 static void pass_over(struct ledger_sync *sync, struct source *source, int64_t now_us)
 {
-    source->late = source->asked_us != 0;
     source->away_us = now_us + sync->options.patience_us;
     source->has = false;
     source->asked_us = 0;
@@ -248,6 +256,7 @@ static int begin_import(struct ledger_sync *sync, const struct sync_frame *frame
     sync->chunk_count = blockstore_import_chunks(sync->import);
     sync->chunks = mem_calloc(sync->chunk_count + 1, sizeof(*sync->chunks));
     for (size_t i = 0; i < sync->chunk_count; i++) {
+        renew_holds(sync);
         sync->chunks[i] = (struct chunk){blockstore_import_has(sync->import, i), NO_SOURCE, 0};
         sync->have_count += sync->chunks[i].have;
     }
@@ -280,7 +289,7 @@ static void on_manifest(struct ledger_sync *sync, struct source *source, const s
 {
     struct err err;
     uint8_t id[HASH_SIZE];
-    source->asked_us = 0;
+    source->asked_us = now_us; /* it is in use while its manifest is checked */
     if (reject_by_range(sync, source, frame, now_us))
         return;
     sync_manifest_id(id, frame->bytes, frame->len);
@@ -299,10 +308,9 @@ static void on_manifest(struct ledger_sync *sync, struct source *source, const s
         pass_over(sync, source, now_us);
         return;
     }
+    /* Also if it was passed over meanwhile, because it soon drops a snapshot that nobody fetches. */
     source->has = true;
-    /* A large state takes long to hash, and the source soon drops a snapshot that nobody fetches. */
-    if (source->late)
-        source->away_us = 0;
+    source->asked_us = 0;
 }
 
 static void on_chunk(struct ledger_sync *sync, struct source *source, const struct sync_frame *frame,
@@ -326,13 +334,18 @@ static void on_chunk(struct ledger_sync *sync, struct source *source, const stru
         source->under_way--;
 }
 
-static void on_lack(struct ledger_sync *sync, struct source *source, int64_t now_us)
+/* A source responds in this way to each of the requests for chunks that were under way. The first counts. */
+static void on_lack(struct ledger_sync *sync, struct source *source, const struct sync_frame *frame,
+                    int64_t now_us)
 {
-    release_chunks(sync, source);
-    if (source->has)
+    static const uint8_t no_manifest[HASH_SIZE];
+    if (!source->has && memcmp(frame->id, no_manifest, HASH_SIZE) != 0)
+        return;
+    bool asks_again = source->has && source->away_us <= now_us;
+    sync->slow |= source->has;
+    pass_over(sync, source, now_us);
+    if (asks_again)
         ask_manifest(sync, source, now_us);
-    else
-        pass_over(sync, source, now_us);
 }
 
 static void on_frame(struct ledger_sync *sync, struct source *source, const struct sync_event *event,
@@ -346,7 +359,7 @@ static void on_frame(struct ledger_sync *sync, struct source *source, const stru
     else if (frame.type == SYNC_CHUNK)
         on_chunk(sync, source, &frame, now_us);
     else if (frame.type == SYNC_LACK)
-        on_lack(sync, source, now_us);
+        on_lack(sync, source, &frame, now_us);
 }
 
 static void on_up(struct ledger_sync *sync, const uint8_t key[TX_KEY_SIZE], int64_t now_us)
@@ -374,15 +387,16 @@ static void on_down(struct ledger_sync *sync, struct source *source)
 static void handle(struct ledger_sync *sync, const struct sync_event *event)
 {
     struct source *source = find_source(sync, event->key);
+    sync->arrived_us = event->arrived_us;
+    renew_holds(sync);
     if (event->type == SYNC_EVENT_UP)
         on_up(sync, event->key, clock_mono_us());
     else if (source && event->type == SYNC_EVENT_DOWN)
         on_down(sync, source);
     else if (source)
         on_frame(sync, source, event, clock_mono_us());
-    int64_t now_us = clock_mono_us();
-    sync->slow |= now_us - event->arrived_us > SLOW_US;
-    ask_chunks(sync, now_us);
+    renew_holds(sync);
+    ask_chunks(sync, clock_mono_us());
     report_progress(sync);
 }
 
