@@ -90,6 +90,8 @@ target_link_options(integration_replica_removal PRIVATE
   -Wl,--wrap=mirror_prepare_host,--wrap=mirror_update_network,--wrap=drbd_read,--wrap=drbd_down)
 target_link_libraries(integration_retention PRIVATE katena_replication katena_health)
 target_link_libraries(integration_rebind PRIVATE katena_replication)
+target_link_options(integration_watchdog PRIVATE -Wl,--wrap=http_stream_begin)
+target_link_libraries(integration_watchdog PRIVATE katena_ipc_client)
 target_link_options(integration_rebind PRIVATE -Wl,--wrap=rebind_decide) # for its crashes
 target_link_libraries(integration_replay_mirror PRIVATE katena_mirror)
 target_link_libraries(integration_mirroring PRIVATE katena_mirror)

@@ -356,6 +356,8 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     k->pod_memory_bytes = MAX(k->memory_bytes - huge_bytes - reserved.memory_bytes, 0);
     k->pod_cpu_milli = MAX(k->cpus * INT64_C(1000) - reserved.cpu_milli, 0);
     pthread_mutex_init(&k->lock, NULL);
+    k->probe = (struct watchdog_probe){.name = "the kubelet", .lock = &k->lock};
+    watchdog_add(&k->probe);
     k->images_used = json_object();
     k->images = images_new(&(struct images_options){k->rt, options->endpoint, k->data_dir, k->node_name,
                                                     options->seal_key, options->sharing, options->registries,
@@ -503,6 +505,7 @@ void kubelet_stop(struct kubelet *k)
     images_free(k->images);
     cri_disconnect(k->rt);
     cri_disconnect(k->api_rt);
+    watchdog_remove(&k->probe);
     pthread_mutex_destroy(&k->lock);
     json_decref(k->images_used);
     json_decref(k->images_seen);

@@ -11,6 +11,7 @@
 
 #include "base/metric.h"
 #include "base/thread_pool.h"
+#include "base/watchdog.h"
 #include "client/client.h"
 #include "client/event.h"
 #include "cri/encrypted_env.h"
@@ -252,6 +253,7 @@ struct kubelet {
     bool seals; /* seal_key is set */
     uint8_t seal_key[ENCRYPTED_ENV_KEY_SIZE];
     pthread_mutex_t lock;
+    struct watchdog_probe probe; /* of the lock; its holders also take those of the pods and of the pool */
     struct kubelet_pod *pods;
     size_t pod_count;
     int64_t refused_us, refusal_pause_us; /* see admit.c */

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "http/http_gzip.h"
+#include "http/http_watchdog.h"
 #include "pki/rotation.h"
 
 #include <assert.h>
@@ -173,7 +174,7 @@ enum MHD_Result http_pump_reply(struct http_request *request, int status, const 
         take_made(pump, made);
     begin_block(pump);
     struct MHD_Response *response =
-        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, HTTP_BLOCK_SIZE, read_chunk, pump, pump_free);
+        http_response_from_callback(MHD_SIZE_UNKNOWN, HTTP_BLOCK_SIZE, read_chunk, pump, pump_free);
     MHD_add_response_header(response, "Content-Type", content_type);
     if (packed)
         http_tell_gzip(response);

@@ -6,6 +6,7 @@
 #include "base/listener.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/watchdog.h"
 #include "context/node_events.h"
 #include "context/profile.h"
 #include "http/tls_suites.h"
@@ -14,6 +15,7 @@
 #include "http/http_fairness.h"
 #include "http/http_grant.h"
 #include "http/http_share.h"
+#include "http/http_watchdog.h"
 #include "https/x509_verify.h"
 #include "pki/own_cert.h"
 #include "http/http_kubelet_port.h"
@@ -111,6 +113,7 @@ static void on_connection(void *cls, struct MHD_Connection *mhd, void **socket_c
                           enum MHD_ConnectionNotificationCode code)
 {
     struct api_http *http = cls;
+    watchdog_enter(HTTP_THREAD_NAME);
     if (code == MHD_CONNECTION_NOTIFY_STARTED) {
         struct http_connection *connection = mem_zalloc(sizeof(*connection));
         const union MHD_ConnectionInfo *info =
@@ -131,6 +134,25 @@ static void on_connection(void *cls, struct MHD_Connection *mhd, void **socket_c
         connection_remove(http, *socket_context);
         *socket_context = NULL;
     }
+    watchdog_leave();
+}
+
+static enum MHD_Result on_request(void *cls, struct MHD_Connection *mhd, const char *url, const char *method,
+                                  const char *version, const char *upload, size_t *upload_size,
+                                  void **request)
+{
+    watchdog_enter(HTTP_THREAD_NAME);
+    enum MHD_Result result = http_access(cls, mhd, url, method, version, upload, upload_size, request);
+    watchdog_leave();
+    return result;
+}
+
+static void on_completed(void *cls, struct MHD_Connection *mhd, void **request,
+                         enum MHD_RequestTerminationCode why)
+{
+    watchdog_enter(HTTP_THREAD_NAME);
+    http_completed(cls, mhd, request, why);
+    watchdog_leave();
 }
 
 /* The one moment at which it is there as it was sent. */
@@ -212,11 +234,11 @@ static int daemon_start(struct api_http *http, struct err *err)
     mem_auto char *priority =
         tls_suites_priority(api_profile()->tls_suites_off, api_profile()->requires_tls_1_3);
     http->daemon = MHD_start_daemon(
-        flags, 0, NULL, NULL, http_access, http, MHD_OPTION_EXTERNAL_LOGGER, on_log, NULL,
+        flags, 0, NULL, NULL, on_request, http, MHD_OPTION_EXTERNAL_LOGGER, on_log, NULL,
         MHD_OPTION_LISTEN_SOCKET, http->listen_fd, MHD_OPTION_CONNECTION_LIMIT,
         http->connections_max + http->surplus_max, MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)HTTP_IDLE_S,
         MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HTTP_CONNECTION_MEMORY, MHD_OPTION_NOTIFY_CONNECTION,
-        on_connection, http, MHD_OPTION_NOTIFY_COMPLETED, http_completed, http, MHD_OPTION_UNESCAPE_CALLBACK,
+        on_connection, http, MHD_OPTION_NOTIFY_COMPLETED, on_completed, http, MHD_OPTION_UNESCAPE_CALLBACK,
         on_unescape, NULL, MHD_OPTION_HTTPS_MEM_KEY, pki_serving_key(pki), MHD_OPTION_HTTPS_MEM_CERT,
         pki_serving_cert(pki), MHD_OPTION_HTTPS_MEM_TRUST, pki_trusted_cas(pki), MHD_OPTION_HTTPS_PRIORITIES,
         priority, MHD_OPTION_URI_LOG_CALLBACK, on_uri, NULL,

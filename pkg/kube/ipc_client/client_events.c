@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "base/watchdog.h"
 #include "client/kube.h"
 #include "client/stack.h"
 #include "codec/json.h"
@@ -106,10 +107,12 @@ static void begin_callback(struct ipc_client *c, const void *whose)
 {
     c->busy = whose;
     pthread_mutex_unlock(&c->lock);
+    watchdog_enter("a watch dispatcher");
 }
 
 static void end_callback(struct ipc_client *c)
 {
+    watchdog_leave();
     pthread_mutex_lock(&c->lock);
     c->busy = NULL;
     pthread_cond_broadcast(&c->changed);

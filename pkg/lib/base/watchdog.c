@@ -28,9 +28,10 @@ enum activity { ALL_WAIT, SOME_RUN, SOME_WAIT_FOR_IO };
 static struct {
     struct worker worker;
     int64_t interval_us;
-    char *notify_socket;  /* NULL: no service manager listens */
-    pthread_mutex_t lock; /* the rest */
+    char *notify_socket; /* NULL: no service manager listens */
     bool started;
+    pthread_key_t thread_probe;
+    pthread_mutex_t lock; /* the rest */
     struct watchdog_probe *probes;
 } dog = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
@@ -90,7 +91,7 @@ static bool is_stalled(struct watchdog_probe *probe)
 {
     if (pthread_mutex_trylock(probe->lock))
         return true;
-    bool stalled = probe->progress == probe->seen && probe->has_work(probe->arg);
+    bool stalled = probe->progress == probe->seen && probe->has_work && probe->has_work(probe->arg);
     probe->seen = probe->progress;
     pthread_mutex_unlock(probe->lock);
     return stalled;
@@ -156,6 +157,59 @@ void watchdog_remove(struct watchdog_probe *probe)
     pthread_mutex_unlock(&dog.lock);
 }
 
+/* ---- callbacks ---- */
+
+struct thread_probe {
+    struct watchdog_probe probe;
+    pthread_mutex_t lock;
+    unsigned depth;
+};
+
+static bool is_in_callback(void *own)
+{
+    return ((struct thread_probe *)own)->depth > 0;
+}
+
+static void thread_probe_free(void *arg)
+{
+    struct thread_probe *own = arg;
+    watchdog_remove(&own->probe);
+    free(own);
+}
+
+static struct thread_probe *thread_probe_new(const char *name)
+{
+    struct thread_probe *own = mem_alloc(sizeof(*own));
+    *own = (struct thread_probe){{.name = name, .lock = &own->lock, .has_work = is_in_callback, .arg = own},
+                                 .lock = PTHREAD_MUTEX_INITIALIZER};
+    pthread_setspecific(dog.thread_probe, own);
+    watchdog_add(&own->probe);
+    return own;
+}
+
+void watchdog_enter(const char *name)
+{
+    if (!dog.started)
+        return;
+    struct thread_probe *own = pthread_getspecific(dog.thread_probe) ?: thread_probe_new(name);
+    pthread_mutex_lock(&own->lock);
+    own->depth++;
+    pthread_mutex_unlock(&own->lock);
+}
+
+void watchdog_leave(void)
+{
+    struct thread_probe *own = dog.started ? pthread_getspecific(dog.thread_probe) : NULL;
+    if (!own)
+        return;
+    pthread_mutex_lock(&own->lock);
+    own->depth--;
+    own->probe.progress++;
+    pthread_mutex_unlock(&own->lock);
+}
+
+/* ---- start and stop ---- */
+
 void watchdog_claim(int64_t interval_us)
 {
     dog.interval_us = interval_us;
@@ -167,7 +221,7 @@ void watchdog_claim(int64_t interval_us)
 void watchdog_start(int64_t interval_us)
 {
     watchdog_claim(interval_us);
-    dog.started = true;
+    dog.started = dog.started || !pthread_key_create(&dog.thread_probe, thread_probe_free);
     worker_init(&dog.worker, pass, NULL);
     worker_start(&dog.worker, "watchdog");
 }

@@ -22,7 +22,7 @@
 struct watchdog_probe {
     const char *name; /* a literal, for the log */
     pthread_mutex_t *lock;
-    bool (*has_work)(void *arg); /* called with the lock held */
+    bool (*has_work)(void *arg); /* called with the lock held; NULL: only the lock is watched */
     void *arg;
     uint64_t progress; /* the component raises it, with the lock held */
 
@@ -36,6 +36,11 @@ struct watchdog_probe {
  * called with the probe's lock held. */
 void watchdog_add(struct watchdog_probe *probe);
 void watchdog_remove(struct watchdog_probe *probe);
+
+/* Around a callback that must never wait long, on a thread that has no probe, such as one of a library. The
+ * thread is stalled while it stays between the two. They nest; name is a literal, the same for a thread. */
+void watchdog_enter(const char *name);
+void watchdog_leave(void);
 
 /* Before other threads are started: it takes NOTIFY_SOCKET out of the environment, so that no child process
  * gets it. */

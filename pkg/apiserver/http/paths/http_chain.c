@@ -14,6 +14,7 @@
 #include "base/thread.h"
 #include "codec/json.h"
 #include "http/http_share.h"
+#include "http/http_watchdog.h"
 #include "http/paths/chain_args.h"
 
 #include <errno.h>
@@ -226,7 +227,7 @@ enum MHD_Result http_chain_resume(struct http_request *request)
     http_request_streams(request);
     http_stream_open(&chain->stream, request, 0);
     struct MHD_Response *stream =
-        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, HTTP_BLOCK_SIZE, read_output, chain, stream_free);
+        http_response_from_callback(MHD_SIZE_UNKNOWN, HTTP_BLOCK_SIZE, read_output, chain, stream_free);
     MHD_add_response_header(stream, "Content-Type", HTTP_CHAIN_TYPE);
     return http_queue(request, MHD_HTTP_OK, stream);
 }

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "http/http_grant.h"
+#include "http/http_watchdog.h"
 
 #include <stdio.h>
 
@@ -242,7 +243,7 @@ enum MHD_Result http_watches_reply(struct http_request *request)
         }
     }
     struct MHD_Response *stream =
-        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 1024, read_events, all, stream_free);
+        http_response_from_callback(MHD_SIZE_UNKNOWN, 1024, read_events, all, stream_free);
     MHD_add_response_header(stream, "Content-Type", "text/plain; charset=utf-8");
     MHD_add_response_header(stream, "X-Content-Type-Options", "nosniff");
     return http_queue(request, MHD_HTTP_OK, stream);

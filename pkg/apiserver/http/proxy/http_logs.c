@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "http/http_grant.h"
+#include "http/http_watchdog.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -51,7 +52,7 @@ enum MHD_Result http_logs_stream(struct http_request *request, struct http_strea
     http_stream_open(stream, request, 0);
     http_grant_begin(request);
     struct MHD_Response *response =
-        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, HTTP_BLOCK_SIZE, reader, arg, end);
+        http_response_from_callback(MHD_SIZE_UNKNOWN, HTTP_BLOCK_SIZE, reader, arg, end);
     MHD_add_response_header(response, "Content-Type", "text/plain");
     return http_queue(request, MHD_HTTP_OK, response);
 }

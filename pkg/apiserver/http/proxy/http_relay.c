@@ -7,6 +7,7 @@
 #include "codec/json.h"
 #include "http/http_grant.h"
 #include "http/http_share.h"
+#include "http/http_watchdog.h"
 #include "http/proxy/framing.h"
 #include "http/proxy/node_link.h"
 #include "http/proxy/rewrite.h"
@@ -334,8 +335,8 @@ enum MHD_Result http_relay_resume(struct http_request *request)
     if (relay->length < 0 && relay->status == MHD_HTTP_NOT_MODIFIED)
         relay->length = 0;
     struct MHD_Response *response =
-        MHD_create_response_from_callback(relay->length < 0 ? MHD_SIZE_UNKNOWN : (uint64_t)relay->length,
-                                          HTTP_BLOCK_SIZE, pass_body, p, passing_free);
+        http_response_from_callback(relay->length < 0 ? MHD_SIZE_UNKNOWN : (uint64_t)relay->length,
+                                    HTTP_BLOCK_SIZE, pass_body, p, passing_free);
     if (relay->length < 0 && !strcmp(request->method, "HEAD"))
         MHD_set_response_options(response, MHD_RF_HTTP_1_0_COMPATIBLE_STRICT, MHD_RO_END);
     MHD_add_response_header(response, "Content-Security-Policy", SANDBOX);

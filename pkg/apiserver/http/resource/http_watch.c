@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "http/http_grant.h"
+#include "http/http_watchdog.h"
 
 #include <string.h>
 
@@ -102,7 +103,7 @@ static enum MHD_Result reply(struct http_request *request, struct http_watch *wa
     watch->grant = request->grant;
     api_watch_on_ready(watch->watch, wake, watch);
     struct MHD_Response *stream =
-        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, 1024, read_events, watch, watch_free);
+        http_response_from_callback(MHD_SIZE_UNKNOWN, 1024, read_events, watch, watch_free);
     MHD_add_response_header(stream, "Content-Type", represent_watch_content_type(&watch->represent));
     return http_queue(request, MHD_HTTP_OK, stream);
 }
