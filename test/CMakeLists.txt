@@ -105,6 +105,7 @@ foreach(program integration_link_anchors integration_link_exports) # see links_f
     -Wl,--wrap=anchor_is_due,--wrap=anchor_append,--wrap=anchor_add_receipt,--wrap=ledger_reach,--wrap=ledger_on_final
     -Wl,--wrap=ledger_tx_status,--wrap=https_do,--wrap=links_link_pass,--wrap=links_subscription_pass)
 endforeach()
+target_link_options(integration_link_exports PRIVATE -Wl,--wrap=ledger_level)
 target_link_options(integration_link_anchors PRIVATE -Wl,--wrap=links_sleep,--wrap=peer_rpc_ask_json)
 target_link_libraries(integration_migration PRIVATE katena_migration)
 file(STRINGS lib/migration_fixture.h wraps REGEX "^WRAP")

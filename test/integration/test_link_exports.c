@@ -1,6 +1,7 @@
 /* What a subscription applies and deletes in its cluster, and what an export reveals to whom. */
 #include "links_fixture.h"
 
+#include "ledger/node_key.h"
 #include "links/bundle.h"
 
 #define LABELLED "{'resource':'configmaps','selector':{'matchLabels':{'to':'shops'}}}"
@@ -263,9 +264,25 @@ static void test_an_object_that_cannot_be_applied_prevents_pruning(void **state)
     assert_string_equal(at_shop(), "a=1 ");
 }
 
-static void hide_empty(json_t *response)
+static void respond_as_0_11_0(json_t *response)
 {
+    uint8_t secret_key[NODE_KEY_SIZE];
+    mem_auto char *path = mem_printf("%s/chain/node.key", office.api.dir);
+    json_t *proof = json_at(response, "proof");
+    json_object_del(json_at(proof, "statement"), "empty");
+    if (proof && !node_key_load(secret_key, path, NULL))
+        statement_sign(proof, secret_key);
+}
+
+static void respond_as_0_10_0(json_t *response)
+{
+    respond_as_0_11_0(response);
     json_object_del(response, "empty");
+}
+
+static void deny_empty(json_t *response)
+{
+    json_set_str(response, "empty", "");
 }
 
 static void test_nothing_is_deleted_while_a_rule_selects_nothing(void **state)
@@ -273,7 +290,7 @@ static void test_nothing_is_deleted_while_a_rule_selects_nothing(void **state)
     (void)state;
     admin_delete(&office.api, "configmaps", "shops/a");
     admin_delete(&office.api, "configmaps", "shops/b");
-    wire.alter = hide_empty; /* as a release before 0.11.0 */
+    wire.alter = respond_as_0_10_0;
     assert_fetch("ApplyFailed");
     assert_fetch("ApplyFailed");
     wire.alter = NULL;
@@ -289,6 +306,34 @@ static void test_nothing_is_deleted_while_a_rule_selects_nothing(void **state)
     set_rules(LABELLED ",{'resource':'secrets','allowEmpty':true}");
     assert_fetch("Synced");
     assert_string_equal(at_shop(), "c=1 ");
+}
+
+static void test_one_node_cannot_deny_that_a_rule_selects_nothing(void **state)
+{
+    (void)state;
+    admin_delete(&office.api, "configmaps", "shops/a");
+    set_rules(LABELLED ",{'resource':'secrets'}");
+    wire.alter = deny_empty;
+    for (int i = 0; i < 2; i++) { /* with the content, and without */
+        assert_fetch("ApplyFailed");
+        assert_string_equal(at_shop(), "a=1 b=1 ");
+    }
+}
+
+static void test_0_11_0_reports_that_a_rule_selects_nothing(void **state)
+{
+    (void)state;
+    admin_delete(&office.api, "configmaps", "shops/a");
+    set_rules(LABELLED ",{'resource':'secrets'}");
+    wire.alter = respond_as_0_11_0;
+    assert_fetch("ApplyFailed");
+    assert_string_equal(json_str(wire.response, "empty"), "the rule for secrets"); /* which 0.11.0 reads */
+    assert_fetch("ApplyFailed");
+    assert_true(json_bool_at(wire.response, "unchanged"));
+    assert_string_equal(at_shop(), "a=1 b=1 ");
+    set_rules(LABELLED);
+    assert_fetch("Synced");
+    assert_string_equal(at_shop(), "b=1 ");
 }
 
 static bool office_serves_definition(void)
@@ -532,6 +577,31 @@ static void test_a_node_signs_only_the_export_that_it_has_itself(void **state)
     assert_int_equal(sign(statement), ERR_CONFLICT);
 }
 
+static atomic_bool has_server_of_0_11_0;
+
+typeof(ledger_level) __real_ledger_level, __wrap_ledger_level;
+uint32_t __wrap_ledger_level(const struct ledger *ledger)
+{
+    return has_server_of_0_11_0 ? 8 : __real_ledger_level(ledger);
+}
+
+static void test_a_node_signs_no_denial_of_an_empty_rule(void **state)
+{
+    (void)state;
+    set_rules(LABELLED ",{'resource':'secrets'}");
+    time_passes(HOUR_US);
+    assert_fetch("Synced");
+    json_auto_t *statement = json_deep_copy(json_at(wire.response, "proof", "statement"));
+    assert_int_equal(sign(statement), 0);
+    json_set_str(statement, "empty", "");
+    assert_int_equal(sign(statement), ERR_CONFLICT);
+    json_object_del(statement, "empty");
+    assert_int_equal(sign(statement), ERR_CONFLICT);
+    has_server_of_0_11_0 = true;
+    assert_int_equal(sign(statement), 0);
+    has_server_of_0_11_0 = false;
+}
+
 #define CASE(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 static const struct CMUnitTest tests[] = {
     CASE(test_the_shop_follows_the_export),
@@ -540,6 +610,8 @@ static const struct CMUnitTest tests[] = {
     CASE(test_what_holds_other_data_is_never_deleted),
     CASE(test_an_object_that_cannot_be_applied_prevents_pruning),
     CASE(test_nothing_is_deleted_while_a_rule_selects_nothing),
+    CASE(test_one_node_cannot_deny_that_a_rule_selects_nothing),
+    CASE(test_0_11_0_reports_that_a_rule_selects_nothing),
     CASE(test_an_export_that_lacks_a_source_changes_nothing),
     CASE(test_an_export_has_only_its_objects_and_is_only_for_its_links),
     CASE(test_only_a_proven_and_current_export_is_applied),
@@ -547,6 +619,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_an_export_is_applied_only_with_both_quorums_and_by_the_current_spec),
     CASE(test_applying_stops_when_the_quorum_is_lost),
     CASE(test_a_node_signs_only_the_export_that_it_has_itself),
+    CASE(test_a_node_signs_no_denial_of_an_empty_rule),
     CASE(test_deleting_the_export_the_link_or_the_subscription_deletes_no_object),
 };
 SHARED_MAIN(tests, NULL, links_close_clusters)

@@ -6,6 +6,7 @@
 #include "context/object_bytes.h"
 #include "links/bundle.h"
 
+#define SIGNED_EMPTY_LEVEL 9
 #define REQUEST_BURST 60
 #define REQUEST_PERIOD_US (LINKS_SECOND_US / 2)
 
@@ -224,14 +225,24 @@ static int read_export(struct link_peer *peer, const json_t *message, json_t **c
     return 0;
 }
 
+/* Only whether a source is empty has to agree, not which one is named. Up to 0.11.0, statements omit it. */
+static bool agrees_on_empty(struct links *links, const json_t *statement, const struct reading *reading)
+{
+    if (!json_at(statement, "empty") && ledger_level(api_ledger(links->server)) < SIGNED_EMPTY_LEVEL)
+        return true;
+    return !*json_str_or_empty(statement, "empty") == !*reading->empty;
+}
+
 int links_check_export(struct links *links, const json_t *statement, struct err *err)
 {
     link_peer_auto struct link_peer peer;
     json_auto_t *other = NULL;
-    struct reading reading;
+    struct reading reading = {0};
     int rc = link_peer_open(&peer, links, NULL, json_str_or_empty(statement, "holder"), err)
                  ?: read_export(&peer, statement, &other, &reading, err);
-    return other ? err_set(err, ERR_CONFLICT, "the export has other content on this node") : rc;
+    if (!rc && (other || !agrees_on_empty(links, statement, &reading)))
+        return err_set(err, ERR_CONFLICT, "the export has other content on this node");
+    return rc;
 }
 
 json_t *link_serve_export(struct link_peer *peer, const json_t *request, struct err *err)
@@ -253,10 +264,11 @@ json_t *link_serve_export(struct link_peer *peer, const json_t *request, struct 
     json_set_str(claims, "export", json_str_or_empty(request, "export"));
     json_set_str(claims, "nonce", json_str_or_empty(request, "nonce"));
     json_set_str(claims, "digest", statement_digest(content).text);
+    json_set_str(claims, "empty", reading.empty);
     json_t *offer = link_offer(peer, json_at(request, "view"), claims, err);
     if (json_bool_at(offer, "proof", "statement", "extends")) {
         json_object_set(offer, "content", content);
-        json_set_str(offer, "empty", reading.empty);
+        json_set_str(offer, "empty", reading.empty); /* where 0.11.0 looks for it */
     }
     return offer;
 }

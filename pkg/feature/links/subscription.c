@@ -75,16 +75,17 @@ static json_t *accepted_block(const struct pass *pass)
                      json_str_or_empty(status, "hash"));
 }
 
-static int fetch(struct pass *pass)
+/* known: the digest of the content that need not be sent, or "". */
+static int request_export(struct pass *pass, const char *known)
 {
     char nonce[RAND_UUID_MAX];
     const char *export = json_str_or_empty(pass->subscription, "spec", "export");
-    const char *known = clock_mono_us() < pass->entry->reapply_us ? pass->entry->applied.text : "";
     json_auto_t *view = link_view(&pass->peer), *accepted = accepted_block(pass);
     rand_uuid(nonce);
     json_object_set(view, "accepted", accepted);
     json_auto_t *request =
         json_pack("{sO ss ss ss}", "view", view, "export", export, "nonce", nonce, "digest", known);
+    json_decref(pass->response);
     pass->response = link_call(&pass->peer, "export", request, &pass->err);
     if (!pass->response)
         return pass->err.code;
@@ -96,6 +97,19 @@ static int fetch(struct pass *pass)
     if (statement)
         pass->objects = bundle_open(json_at(pass->response, "content"), statement, &pass->err);
     return pass->objects ? 0 : pass->err.code;
+}
+
+/* The response "unchanged" has no proof, so it cannot change whether objects are pruned. */
+static bool agrees_on_empty(const struct pass *pass)
+{
+    const char *empty = json_str(pass->response, "empty");
+    return !empty || !strcmp(empty, pass->entry->empty ?: "");
+}
+
+static int fetch(struct pass *pass)
+{
+    int rc = request_export(pass, clock_mono_us() < pass->entry->reapply_us ? pass->entry->applied.text : "");
+    return rc || pass->objects || agrees_on_empty(pass) ? rc : request_export(pass, "");
 }
 
 /* The revision is a keyed hash, so that whoever reads the status cannot test guesses of a Secret. */
@@ -144,6 +158,15 @@ static int64_t apply(struct pass *pass)
     return conclude(pass, rc ?: links_apply(entry, pass->subscription, entry->pending, &pass->err));
 }
 
+/* 0.11.0 names an empty source beside the statement, and earlier releases do not name it. */
+static void note_empty(struct pass *pass, const json_t *statement)
+{
+    const char *empty = json_str(statement, "empty") ?: json_str(pass->response, "empty");
+    empty = empty ?: json_array_size(pass->objects) ? "" : "the export";
+    free(pass->entry->empty);
+    pass->entry->empty = *empty ? mem_strndup(empty, BUNDLE_EMPTY_MAX) : NULL;
+}
+
 static int64_t accept_export(struct pass *pass)
 {
     struct link_entry *entry = pass->entry;
@@ -152,6 +175,7 @@ static int64_t accept_export(struct pass *pass)
     if (!json_equal(live, pass->subscription) || !link_entry_is_current(entry))
         return LINKS_SECOND_US; /* it has changed during the download */
     note_revision(pass, statement);
+    note_empty(pass, statement);
     json_decref(entry->pending);
     entry->pending = json_incref(pass->objects);
     entry->reapply_us = clock_mono_us() + pass->peer.anchor_us;
@@ -171,20 +195,6 @@ static int64_t fail(struct pass *pass, int code)
                worker_backoff(entry->backoff_us, LINKS_SECOND_US, pass->peer.poll_us ?: RETRY_US);
 }
 
-/* A release before 0.11.0 does not name empty sources. */
-static void note_empty(struct pass *pass)
-{
-    struct link_entry *entry = pass->entry;
-    const char *empty = json_str(pass->response, "empty");
-    if (!empty && !pass->objects)
-        return;
-    empty = empty ?: json_array_size(pass->objects) ? "" : "the export";
-    if (!*empty && entry->empty)
-        entry->retry_us = 0;
-    free(entry->empty);
-    entry->empty = *empty ? mem_strndup(empty, BUNDLE_EMPTY_MAX) : NULL;
-}
-
 static int64_t run(struct pass *pass)
 {
     int rc = open_link(pass);
@@ -198,7 +208,6 @@ static int64_t run(struct pass *pass)
     if (rc)
         return fail(pass, rc);
     pass->entry->failures = 0;
-    note_empty(pass);
     if (pass->objects)
         return accept_export(pass);
     return pass->entry->pending && clock_mono_us() >= pass->entry->retry_us ? apply(pass)
