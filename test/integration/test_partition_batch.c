@@ -16,6 +16,7 @@
 #include "scheduler/scheduler.h"
 
 #define TIMEOUT_US 60000000LL
+#define COMPLETION_INDEX "batch.kubernetes.io/job-completion-index"
 #define LONG_AGO "2020-06-01T00:00:00Z"
 #define eventually(condition)                                                            \
     do {                                                                                 \
@@ -740,14 +741,23 @@ static enum start_verdict binding_verdict(const json_t *pod)
     return check.verdict;
 }
 
+/* A new object: the pod as the other side has created it, for another index unless that is NULL. */
+static json_t *twin_of(const json_t *pod, const char *index)
+{
+    json_t *twin = json_deep_copy(pod), *metadata = json_object_get(twin, "metadata");
+    json_set_str(metadata, "uid", "of-the-other-side");
+    if (index)
+        json_set_str(json_object_get(metadata, "annotations"), COMPLETION_INDEX, index);
+    return twin;
+}
+
 /* A merge may bring one. The gate is asked directly, since the Job controller races with the scheduler. */
 static void test_a_pod_of_a_running_or_complete_job_is_not_bound(void **state)
 {
     (void)state;
     enter("safe", "Safe");
     create_job(MAJORITY, "done", "", "");
-    json_auto_t *pod = await_pod(MAJORITY, "done"), *twin = json_deep_copy(pod);
-    json_set_str(json_object_get(twin, "metadata"), "uid", "of-the-other-side");
+    json_auto_t *pod = await_pod(MAJORITY, "done"), *twin = twin_of(pod, NULL);
     await_rest();
     assert_int_equal(binding_verdict(pod), START_NOW);
     assert_int_equal(binding_verdict(twin), START_MERGING);
@@ -755,6 +765,43 @@ static void test_a_pod_of_a_running_or_complete_job_is_not_bound(void **state)
     eventually(job_is(MAJORITY, "done", "Complete"));
     await_rest();
     assert_int_equal(binding_verdict(pod), START_MERGING);
+}
+
+static bool has_bound_pods(const char *app, size_t wanted)
+{
+    json_auto_t *pods = list(MAJORITY, &kube_pods, app);
+    for (size_t i = 0; i < json_array_size(pods); i++)
+        wanted -= json_str(json_array_get(pods, i), "spec", "nodeName") != NULL;
+    return wanted == 0;
+}
+
+static void test_a_pod_for_work_that_is_taken_or_done_is_not_bound(void **state)
+{
+    (void)state;
+    enter("safe", "Safe");
+    create_job(MAJORITY, "indexed", "'completions':4,'parallelism':4,'completionMode':'Indexed'", "");
+    create_job(MAJORITY, "plain", "'completions':2,'parallelism':2", "");
+    eventually(has_bound_pods("indexed", 4) && has_bound_pods("plain", 2));
+    json_auto_t *done = await_pod(MAJORITY, "indexed");
+    report(MAJORITY, "indexed", "Succeeded");
+    json_auto_t *failed = await_pod(MAJORITY, "indexed"); /* without a time, its back-off does not end */
+    patch(nodes[MAJORITY].kubelet, &kube_pods, "status", kube_name(failed),
+          jq("{'status':{'phase':'Failed'}}"));
+    report(MAJORITY, "plain", "Succeeded");
+    eventually(job_count(MAJORITY, "indexed", "succeeded") == 1 &&
+               job_count(MAJORITY, "indexed", "failed") == 1 &&
+               job_count(MAJORITY, "plain", "succeeded") == 1);
+    await_rest();
+    static const enum start_verdict by_index[] = {START_MERGING, START_NOW, START_MERGING, START_MERGING};
+    for (size_t i = 0; i < 4; i++) {
+        json_auto_t *twin = twin_of(done, (char[]){'0' + i, 0});
+        assert_int_equal(binding_verdict(twin), by_index[i]);
+    }
+    json_auto_t *running = await_pod(MAJORITY, "indexed"), *last = await_pod(MAJORITY, "plain");
+    json_auto_t *surplus = twin_of(last, NULL);
+    assert_int_equal(binding_verdict(running), START_NOW);
+    assert_int_equal(binding_verdict(last), START_NOW);
+    assert_int_equal(binding_verdict(surplus), START_MERGING);
 }
 
 #define PARTITION_TEST(name) cmocka_unit_test_setup_teardown(name, open_cluster, close_cluster)
@@ -772,5 +819,6 @@ static const struct CMUnitTest tests[] = {
     PARTITION_TEST(test_a_replacement_keeps_the_name_while_the_original_is_unreachable),
     PARTITION_TEST(test_the_twin_of_a_pinned_job_does_not_run),
     PARTITION_TEST(test_a_pod_of_a_running_or_complete_job_is_not_bound),
+    PARTITION_TEST(test_a_pod_for_work_that_is_taken_or_done_is_not_bound),
 };
 UNIT_MAIN(tests)

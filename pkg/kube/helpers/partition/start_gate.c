@@ -5,9 +5,13 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/partition/unreachable.h"
+#include "object/indexes.h"
 
+#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
+#define COMPLETION_INDEX "batch.kubernetes.io/job-completion-index"
 #define REJOIN_US 2000000      /* until the merge has begun, for which controllers wait by themselves */
 #define REJOIN_MAX_US 30000000 /* for a node that was found lost to report that it is ready */
 #define SIBLINGS_MAX 200       /* pods of a Job that are read for each binding */
@@ -200,28 +204,46 @@ int64_t start_check_again_us(const struct start_check *check)
     return check->verdict == START_NOW ? 0 : start_reason(check->verdict) ? LATER_US : SOON_US;
 }
 
-/* Whether as many pods as the Job allows have a node already. */
-static bool is_saturated(struct client *client, const json_t *job, const json_t *pod)
+/* The work that a pod does: that of its index, or else its own. */
+static const char *work_of(const json_t *job, const json_t *pod)
 {
-    int64_t places = json_int_or(1, job, "spec", "parallelism");
+    bool indexed = !strcmp(json_str_or_empty(job, "spec", "completionMode"), "Indexed");
+    return (indexed ? kube_annotation(pod, COMPLETION_INDEX) : NULL) ?: kube_uid(pod);
+}
+
+static bool has_completed_index(const json_t *job, const json_t *pod)
+{
+    const char *index = kube_annotation(pod, COMPLETION_INDEX);
+    indexes_auto struct indexes completed = {0};
+    indexes_parse(&completed, json_str_or_empty(job, "status", "completedIndexes"), INT64_MAX, NULL);
+    return index && indexes_has(&completed, strtoll(index, NULL, 10));
+}
+
+/* Whether pods with a node do the work of this one already, or as much as the Job allows at once. */
+static bool is_surplus(struct client *client, const json_t *job, const json_t *pod)
+{
+    int64_t parallelism = json_int_or(1, job, "spec", "parallelism");
+    int64_t succeeded = json_int_or(0, job, "status", "succeeded");
     const struct client_request request = {.verb = CLIENT_LIST,
                                            .resource = kube_pods,
                                            .namespace = kube_namespace(job),
                                            .owner_uid = kube_uid(job),
                                            .extent = CLIENT_LEAN};
-    json_auto_t *list = NULL;
-    if (places + json_int_or(0, job, "status", "succeeded") + json_int_or(0, job, "status", "failed") >
-            SIBLINGS_MAX ||
+    json_auto_t *list = NULL, *taken = json_object();
+    if (parallelism + succeeded + json_int_or(0, job, "status", "failed") > SIBLINGS_MAX ||
         client_do(client, &request, &list, NULL))
         return false;
     size_t i;
     const json_t *other;
     json_array_foreach(json_at(list, "items"), i, other)
     {
-        places -= kube_pod_active(other) && *json_str_or_empty(other, "spec", "nodeName") &&
-                  strcmp(kube_uid(other), kube_uid(pod)) != 0;
+        if (kube_pod_active(other) && *json_str_or_empty(other, "spec", "nodeName") &&
+            strcmp(kube_uid(other), kube_uid(pod)) != 0)
+            json_object_set_new(taken, work_of(job, other), json_true());
     }
-    return places <= 0;
+    int64_t left = json_int_or(INT64_MAX, job, "spec", "completions") - succeeded;
+    return json_object_get(taken, work_of(job, pod)) ||
+           (int64_t)json_object_size(taken) >= MIN(parallelism, left);
 }
 
 /* A merge may bring a pod whose Job the other side is running, has completed, or has cleared away. Its
@@ -238,7 +260,7 @@ static bool is_left_over(struct client *client, const json_t *pod)
     return !json_at(job, "spec", "managedBy") &&
            (!strcmp(kube_condition_status(job, "Complete"), "True") ||
             !strcmp(kube_condition_status(job, "SuccessCriteriaMet"), "True") ||
-            is_saturated(client, job, pod));
+            has_completed_index(job, pod) || is_surplus(client, job, pod));
 }
 
 int start_check_binding(struct start_check *check, struct start_gate *gate, struct client *client,
