@@ -109,8 +109,12 @@ static int try_new_value(const struct node *node, const struct server_arguments 
         return try_port(running, now, "https-listen-port", err) ?: try_port(running, now, "peer-port", err);
     if (!strcmp(name, "https-listen-port") || !strcmp(name, "peer-port"))
         return try_port(running, now, name, err);
+    if (!strcmp(name, "control-plane-only") && !settings_is_on(now, name) && geteuid() != 0)
+        return err_set(err, ERR_FORBIDDEN, "running pods requires root");
     if (!value)
         return 0;
+    if (!strcmp(name, "node-ip") || !strcmp(name, "node-external-ip"))
+        return node_check_addresses(node, name, value, err);
     if (!strcmp(name, "vip") || !strcmp(name, ADDRESS_POOL_OPTION)) {
         mem_auto char *addresses = with_commas(json_object_get(now, name));
         return node_vip_check_pod_ranges(node, addresses, err);
@@ -141,6 +145,8 @@ enum server_next server_settings_allow(enum server_next next, const struct node 
             return SERVER_NEXT_NONE;
         }
     }
-    bool moves = has_changed(before, now, "bind-address") || has_changed(before, now, "https-listen-port");
+    /* A socket that is handed over could occupy the new port. */
+    bool moves = has_changed(before, now, "bind-address") || has_changed(before, now, "https-listen-port") ||
+                 has_changed(before, now, "peer-port");
     return moves ? SERVER_NEXT_LISTENS : next;
 }

@@ -137,6 +137,9 @@ int node_start(struct node **out, const struct node_options *options, struct err
 /* The error with which node_start would refuse these options for their data directory, which need not exist.
  * Only reads, also beside a running node. */
 int node_check_options(const struct node_options *options, struct err *err);
+/* Whether a new value of that option, which names addresses of the node, fits the networks of its cluster. An
+ * agent knows those only while it runs. */
+int node_check_addresses(const struct node *node, const char *flag, const char *text, struct err *err);
 
 /* Waits for one of these signals, which are blocked, and returns it; or returns 0 when the node is to be
  * started again because its host has another address, the time for new certificates has come, or a watch of

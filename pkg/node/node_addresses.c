@@ -125,6 +125,12 @@ static int parse_addresses(struct ip_pair *out, const char *flag, const char *te
     return 0;
 }
 
+int node_check_addresses(const struct node *node, const char *flag, const char *text, struct err *err)
+{
+    struct ip_pair families = families_of(node), addresses;
+    return parse_addresses(&addresses, flag, text, &families, err);
+}
+
 static void add_second_ip(struct node *node, struct ip_pair *own, const struct ip_pair *given,
                           enum ip_family family)
 {

@@ -1,9 +1,37 @@
-/* Runs those steps of a start that compare the options with the data directory, and changes nothing. */
+/* Runs those steps of a start that compare the options with the data directory and the host. It changes
+ * nothing. */
 #include "node/node_agent.h"
 
+#include "audit/audit.h"
 #include "base/mem.h"
 #include "node/node_join.h"
 #include "node/node_vip.h"
+#include "peer/address.h"
+#include "peer/peer.h"
+#include "volume/selinux.h"
+
+static int check_peer_addresses(struct node *node, struct err *err)
+{
+    struct node_options *o = &node->options;
+    struct address address;
+    o->peer_port = o->peer_port ?: PEER_PORT;
+    if (o->peer_port == o->port)
+        return err_set(err, ERR_INVALID,
+                       "--https-listen-port and --peer-port need different ports, but both are %d", o->port);
+    node_resolve_peer_addresses(node);
+    for (const char *const *text = node->advertise; *text; text++)
+        if (!address_parse(&address, *text))
+            return err_set(err, ERR_INVALID, "\"%s\" is not a HOST:PORT address: see --peer-address", *text);
+    return 0;
+}
+
+static int check_host(const struct node_options *o, struct err *err)
+{
+    mem_auto char *label = NULL;
+    if (o->selinux && !o->control_plane_only && selinux_file_label(&label, err))
+        return err->code;
+    return o->audit.path ? audit_check_writable(&o->audit, err) : 0;
+}
 
 static int check_server(struct node *node, struct err *err)
 {
@@ -13,7 +41,8 @@ static int check_server(struct node *node, struct err *err)
         return rc;
     if (o->join && o->token)
         rc = node_join_check(node->data_dir, o->token, err);
-    return rc ?: node_resolve_networks(node, err) ?: node_resolve_settings(node, err) ?: node_vip_check(node, err);
+    rc = rc ?: node_resolve_networks(node, err) ?: node_resolve_settings(node, err);
+    return rc ?: node_vip_check(node, err) ?: check_peer_addresses(node, err);
 }
 
 int node_check_options(const struct node_options *options, struct err *err)
@@ -27,5 +56,5 @@ int node_check_options(const struct node_options *options, struct err *err)
     if (!rc)
         rc = options->agent ? node_agent_identify(node, &has_joined, err) : check_server(node, err);
     node_record_free(&node->record);
-    return rc;
+    return rc ?: check_host(options, err);
 }

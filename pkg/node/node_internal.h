@@ -146,6 +146,8 @@ const char *node_own_network(const struct node *node);
  * (node_addresses.c). */
 void node_resolve_address(struct node *node);
 int node_resolve_networks(struct node *node, struct err *err);
+/* After one of those (node_network.c). */
+void node_resolve_peer_addresses(struct node *node);
 
 /* Waits until it is noted why this node has to end, after which `ended` was called; not for ever. */
 bool node_await_outcome(const struct node *node);

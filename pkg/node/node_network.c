@@ -118,7 +118,7 @@ static bool has_port(const char *address)
 }
 
 /* Where other nodes reach this one: as told, else where it listens, else at its advertised address. */
-static void resolve_peer_addresses(struct node *node)
+void node_resolve_peer_addresses(struct node *node)
 {
     const struct node_options *options = &node->options;
     const char *bound = !ip_is_any(options->bind_address) ? options->bind_address : node->address;
@@ -440,12 +440,12 @@ int node_join_network(struct node *node, struct err *err)
     if (node->record.peer_count)
         peers_warm_begin(&node->warmer);
     node_resolve_address(node);
-    resolve_peer_addresses(node);
+    node_resolve_peer_addresses(node);
     bool fresh = *node->record.rotation.token && node->record.rotation.left;
     rc = fresh ? join_with_new_key(node, err) : join(node, err);
     if (!rc)
         rc = node_resolve_networks(node, err) ?: node_resolve_settings(node, err) ?: node_vip_check(node, err);
-    resolve_peer_addresses(node); /* the cluster may be of another family than was guessed */
+    node_resolve_peer_addresses(node); /* the cluster may be of another family than was guessed */
     if (!rc)
         rc = open_pki(node, &node->pki, err);
     if (!rc)

@@ -239,6 +239,29 @@ class Configuration(unittest.TestCase):
             self.assertIn(text, said(option, frame % part))
         self.assertIn("is not a KubeletConfiguration", said(kubelet[0], "maxPods: 5"))
 
+    def test_what_would_stop_the_start(self) -> None:
+        Path("policy.yaml").write_text("{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: None}]}")
+        audit = ("--kube-apiserver-arg=audit-policy-file=policy.yaml", "--kube-apiserver-arg")
+        cases = [
+            ("not a valid node name", ("--node-name", "barn_1")),
+            ("need different ports", ("--peer-port", "6443")),
+            ("need different ports", ("--https-listen-port", "6444")),
+            ("is not a HOST:PORT address", ("--peer-address", "bücher.example")),
+        ]
+        if not Path("/sys/fs/selinux/enforce").exists():
+            cases.append(("SELinux is not enabled", ("--selinux",)))
+        for text, options in cases:
+            with self.subTest(options):
+                result = katena("takes-port", "--data-dir", "new", *options)
+                self.assertEqual((result.returncode, text in result.stderr), (78, True), result.stderr)
+        for accepted in (("--selinux", "--control-plane-only"), (*audit, "audit-log-path=logs/of/audit.log"), (*audit, "audit-log-path=-")):
+            self.assertEqual(katena("takes-port", "--data-dir", "new", *accepted).stderr, "")
+        self.assertFalse(Path("logs").exists())
+        Path("logs").mkdir()
+        command = ("sh", "-c", 'mount -o remount,bind,ro logs && exec "$@"', "sh", KATENA, "takes-port", "--data-dir", "new")
+        result = with_bind_mount(Path("logs"), Path("logs"), *command, *audit, "audit-log-path=logs/of/audit.log")
+        self.assertIn("audit-log-path: cannot write", result.stderr)
+
     def test_k3s_on_the_command_line(self) -> None:
         self.assertEqual(katena("takes-port", "--cluster-init", "--docker=false", "--flannel-iface", "lo").stderr, "")
         self.assertIn("not an address of", katena("takes-port", "--flannel-iface", "lo", "-i", "192.0.2.1").stderr)

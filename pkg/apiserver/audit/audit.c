@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <libgen.h>
 #include <pthread.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -148,6 +149,17 @@ int audit_check(const struct audit_options *options, struct err *err)
     if (stat(options->path, &st) ? errno == ENOTDIR : S_ISDIR(st.st_mode))
         return err_set(err, ERR_BAD_REQUEST, "audit-log-path: %s cannot be a file", options->path);
     return 0;
+}
+
+int audit_check_writable(const struct audit_options *options, struct err *err)
+{
+    mem_auto char *copy = mem_strdup(options->path);
+    char *path = copy;
+    while (access(path, F_OK) != 0 && errno == ENOENT && strcmp(path, ".") != 0)
+        path = dirname(path);
+    if (!strcmp(options->path, "-") || !faccessat(AT_FDCWD, path, W_OK, AT_EACCESS))
+        return 0;
+    return err_set_errno(err, "audit-log-path: cannot write to %s", path);
 }
 
 int audit_open(struct audit **out, const struct audit_options *options, struct err *err)

@@ -22,6 +22,8 @@ struct audit;
 
 /* Validates options that have a policy and a path, and writes nothing. ERR_IO: the policy is unreadable. */
 int audit_check(const struct audit_options *options, struct err *err);
+/* Whether this process could create the log, or append to it. It writes nothing either. */
+int audit_check_writable(const struct audit_options *options, struct err *err);
 
 /* *out is the caller's, also after a failure; it stays NULL when no option is given. */
 int audit_open(struct audit **out, const struct audit_options *options, struct err *err);
