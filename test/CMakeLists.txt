@@ -119,6 +119,7 @@ get_property(threaded DIRECTORY PROPERTY TESTS)
 list(FILTER threaded INCLUDE REGEX
   "^(unit_(ledger|rebalance|blob|blockstore|server|context|https|controller|client|helpers|quarantine|reconcile|stream|peer|mux|ipc_client|node|kubelet|volume|replication|backup|proxy|dns|leader_election|scheduler|alert)_|unit_base_(deadline|thread|keyed)|unit_cri_grpc|integration_(retention|trash|webhooks|switch_))")
 list(REMOVE_ITEM threaded unit_ledger_damaged_start) # LMDB reads out of bounds there, which a sanitizer reports
+list(REMOVE_ITEM threaded unit_kubelet_deadlock) # its children start threads, which that does not support
 set_property(TEST unit_ledger_damaged_start APPEND PROPERTY LABELS crash)
 set_property(TEST ${threaded} APPEND PROPERTY LABELS threads)
 # These take minutes there: some go through each place of a crash, others run containers or send many packets.

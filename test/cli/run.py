@@ -254,12 +254,13 @@ class Configuration(unittest.TestCase):
             with self.subTest(options):
                 result = katena("takes-port", "--data-dir", "new", *options)
                 self.assertEqual((result.returncode, text in result.stderr), (78, True), result.stderr)
-        for accepted in (("--selinux", "--control-plane-only"), (*audit, "audit-log-path=logs/of/audit.log"), (*audit, "audit-log-path=-")):
+        new_log = (*audit, "audit-log-path=logs/of/audit.log")
+        for accepted in (("--selinux", "--control-plane-only"), new_log, (*audit, "audit-log-path=-")):
             self.assertEqual(katena("takes-port", "--data-dir", "new", *accepted).stderr, "")
         self.assertFalse(Path("logs").exists())
         Path("logs").mkdir()
         command = ("sh", "-c", 'mount -o remount,bind,ro logs && exec "$@"', "sh", KATENA, "takes-port", "--data-dir", "new")
-        result = with_bind_mount(Path("logs"), Path("logs"), *command, *audit, "audit-log-path=logs/of/audit.log")
+        result = with_bind_mount(Path("logs"), Path("logs"), *command, *new_log)
         self.assertIn("audit-log-path: cannot write", result.stderr)
 
     def test_k3s_on_the_command_line(self) -> None:
