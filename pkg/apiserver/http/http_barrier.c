@@ -143,7 +143,7 @@ static bool pass_patient(struct http_request *request)
     uint64_t height_before = request->final_height;
     if (!end_wait(request))
         return false;
-    if (waiter->alone)
+    if (waiter->alone && !ledger_is_left_behind(request->http->server->ledger))
         request->barrier.mode = READ_LENIENT;
     else if (!waiter->confirmed || (request->err.code && request->final_height != height_before))
         refuse_unconfirmed(request);
@@ -257,7 +257,7 @@ bool http_barrier_pass_response(struct http_request *request)
     }
     /* After a reorg, the height that was confirmed may be of another block. */
     const struct ledger_barrier *barrier = &request->barrier;
-    if (barrier->mode == READ_LENIENT || barrier->waiter.alone ||
+    if (barrier->mode == READ_LENIENT || (barrier->waiter.alone && !ledger_is_left_behind(ledger)) ||
         (barrier->waiter.confirmed && ledger_branch(ledger) == request->branch))
         return true;
     refuse_unconfirmed(request);

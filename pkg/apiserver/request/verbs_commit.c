@@ -13,8 +13,10 @@
 #include "base/mem.h"
 #include "codec/json_plain.h"
 #include "context/agent_identity.h"
+#include "context/partition_advice.h"
 #include "context/tenant.h"
 #include "ledger/quorum.h"
+#include "ledger/readiness.h"
 #include "object/quote.h"
 #include "request/renewals.h"
 #include "request/verbs_lock.h"
@@ -342,6 +344,8 @@ static void answer_rejected(struct api_call *call, const struct ledger_result *r
     default:
         if (ledger_is_unconfirmed(result))
             partition_unconfirmed(call);
+        else if (ledger_readiness(call->server->ledger) == LEDGER_REMOVED) /* another server may accept it */
+            partition_refuse_unready(call->server, &call->err);
         else
             err_set(&call->err, result->code, "%s",
                     result->message ? result->message : err_reason(result->code));
