@@ -42,6 +42,7 @@ const char *const invariant_names[INVARIANTS] = {
     [NEVER_TWO] = "never-two",
     [AUTONOMOUS] = "autonomous",
     [OUT_OF_SERVICE] = "out-of-service",
+    [GRANTED_ONCE] = "granted-once",
 };
 
 static struct findings *findings;

@@ -52,6 +52,7 @@ enum invariant {
     NEVER_TWO,
     AUTONOMOUS,
     OUT_OF_SERVICE,
+    GRANTED_ONCE,
     INVARIANTS
 };
 
@@ -104,6 +105,7 @@ void observer_expect(const struct space *space, const struct sim_node *writer); 
 
 void check_policy(void);
 void check_heal(void);
+void check_chains(void); /* a part of that */
 void check_disks(void);
 
 /* Whether the Conflicts of the cluster mention a text. */

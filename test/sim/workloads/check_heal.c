@@ -299,7 +299,7 @@ static void check_running(const struct workload *w)
 }
 
 /* A block may be on its way. */
-static void check_chains(void)
+void check_chains(void)
 {
     struct ledger_state first = {0}, other;
     bool agree = false;

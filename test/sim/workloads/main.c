@@ -47,6 +47,7 @@ static int usage(const char *program)
             "  --nodes N      2 to 4, instead of what the seed says\n"
             "  --policy NAME  Available, Safe or Strict, instead of what the seed says\n"
             "  --lost         each fault is the loss of a node\n"
+            "  --restarts     shutdowns, boots and old disk images under Safe, instead of partitions\n"
             "  --trace        print what happens; twice: also each write\n"
             "  --repeat       run the first seed twice, and compare the traces\n"
             "  --keep-going   go on after a seed that fails\n"
@@ -82,6 +83,8 @@ static bool parse_option(struct arguments *a, int option)
         return mutation_choose(optarg);
     case 'x':
         return world.only_losses = true;
+    case 'b':
+        return world.restarts = true;
     case 't':
         return ++a->trace;
     case 'r':
@@ -99,13 +102,19 @@ static bool parse_option(struct arguments *a, int option)
 
 static bool parse_arguments(struct arguments *a, int argc, char **argv)
 {
-    static const struct option options[] = {
-        {"seed", required_argument, NULL, 's'},   {"seeds", required_argument, NULL, 'n'},
-        {"nodes", required_argument, NULL, 'o'},  {"policy", required_argument, NULL, 'p'},
-        {"mutate", required_argument, NULL, 'm'}, {"lost", no_argument, NULL, 'x'},
-        {"trace", no_argument, NULL, 't'},        {"repeat", no_argument, NULL, 'r'},
-        {"keep-going", no_argument, NULL, 'k'},   {"complete", no_argument, NULL, 'c'},
-        {"list", no_argument, NULL, 'l'},         {0}};
+    static const struct option options[] = {{"seed", required_argument, NULL, 's'},
+                                            {"seeds", required_argument, NULL, 'n'},
+                                            {"nodes", required_argument, NULL, 'o'},
+                                            {"policy", required_argument, NULL, 'p'},
+                                            {"mutate", required_argument, NULL, 'm'},
+                                            {"lost", no_argument, NULL, 'x'},
+                                            {"trace", no_argument, NULL, 't'},
+                                            {"repeat", no_argument, NULL, 'r'},
+                                            {"keep-going", no_argument, NULL, 'k'},
+                                            {"complete", no_argument, NULL, 'c'},
+                                            {"list", no_argument, NULL, 'l'},
+                                            {"restarts", no_argument, NULL, 'b'},
+                                            {0}};
     for (int option; (option = getopt_long(argc, argv, "", options, NULL)) != -1;)
         if (!parse_option(a, option))
             return false;
@@ -198,7 +207,7 @@ static bool print_totals(const struct totals *t, uint64_t last_hash)
     for (enum invariant i = 0; i < INVARIANTS; i++) {
         printf("%-22s %7u cases", invariant_names[i], t->checked[i]);
         printf(t->violated[i] ? ", violated in %u seeds\n" : "\n", t->violated[i]);
-        complete &= t->checked[i] > 0;
+        complete &= t->checked[i] > 0 || i == GRANTED_ONCE; /* which only --restarts has */
     }
     getrusage(RUSAGE_CHILDREN, &used);
     double cpu_s = (double)(used.ru_utime.tv_sec + used.ru_stime.tv_sec) +

@@ -2,6 +2,7 @@
  */
 #include "check.h"
 
+#include "context/partition_record.h"
 #include "helpers/partition/partition_rule.h"
 #include "helpers/partition/start_plan.h"
 #include "replication/split_brain_plan.h"
@@ -34,6 +35,7 @@ enum mutation {
     NO_FENCING,
     IGNORE_AUTONOMY,
     IGNORE_WITNESS,
+    FORGET_SHUTDOWN,
     MUTATIONS
 };
 
@@ -57,6 +59,7 @@ static const struct {
     [NO_FENCING] = {"no-fencing", NEVER_TWO},
     [IGNORE_AUTONOMY] = {"ignore-autonomy", AUTONOMOUS},
     [IGNORE_WITNESS] = {"ignore-witness", MAJORITY_TAKES_OVER},
+    [FORGET_SHUTDOWN] = {"forget-shutdown", GRANTED_ONCE},
 };
 
 static enum mutation chosen = MUTATIONS;
@@ -177,4 +180,12 @@ WRAP(bool, fence_holds, struct turn *turn)
 WRAP(bool, node_is_autonomous, const json_t *node)
 {
     return chosen != IGNORE_AUTONOMY && __real_node_is_autonomous(node);
+}
+
+/* A node does not remember that the others still ran when it stopped. */
+WRAP(bool, partition_record_load, struct partition_record *out, const char *data_dir)
+{
+    bool found = __real_partition_record_load(out, data_dir);
+    out->missing_height = chosen == FORGET_SHUTDOWN ? 0 : out->missing_height;
+    return found;
 }

@@ -1,7 +1,6 @@
 /*
  * Starts nodes with node_start, as the binary does. What needs a network stack is left out here: HTTP, the
- * peer manager and the join, the service proxy, DNS and ingress. No node is ever stopped in order. See
- * world.h.
+ * peer manager and the join, the service proxy, DNS and ingress. See world.h.
  */
 #include "check.h"
 
@@ -10,6 +9,7 @@
 #include "server/server.h"
 #include "base/file.h"
 #include "base/tree_remove.h"
+#include "context/partition_state.h"
 #include "ledger/catch_up.h"
 #include "node/node_internal.h"
 #include "object/registry.h"
@@ -17,6 +17,7 @@
 #include "volume/volume.h"
 #include "katena_version.h"
 
+#include <ftw.h>
 #include <glob.h>
 
 #define CATCH_UP_US (1500 * MS)
@@ -73,7 +74,8 @@ static struct registry_validator *validator_of(const struct sim_node *node)
     snprintf(v->name, sizeof(v->name), "%s", node->name);
     snprintf(v->addresses[v->address_count++], sizeof(v->addresses[0]), "%s:6444", node->address);
     memcpy(v->key, node->key, TX_KEY_SIZE);
-    v->program = (struct program){.level = PROGRAM_LEVEL, .version = KATENA_VERSION};
+    v->program =
+        (struct program){.level = PROGRAM_LEVEL, .lowest_level = PROGRAM_LEVEL, .version = KATENA_VERSION};
     for (size_t i = 0; i < registry_count(); i++)
         if (!registry_at(i)->virtual_ && !registry_at(i)->stored)
             program_add_kind(&v->program, registry_at(i)->group, registry_at(i)->plural);
@@ -296,4 +298,51 @@ void node_power_off(struct sim_node *node)
     runtime_power_off(node);
     clear_memory_files(node);
     world.episode->lost_power[node->index] = true;
+}
+
+static void *record_stop(void *node)
+{
+    api_partition_stop(((struct sim_node *)node)->api);
+    return NULL;
+}
+
+void node_stop_in_order(struct sim_node *node)
+{
+    trace("%s shuts down", node->name);
+    fiber_join(fiber_spawn(&node->process, record_stop, node), NEVER);
+    node_power_off(node);
+}
+
+/* ---- disk images ---- */
+
+#define IMAGE_PREFIX "/image"
+
+static int copy_to_image(const char *path, const struct stat *st, int type, struct FTW *place)
+{
+    struct err err;
+    mem_auto char *copy = mem_printf(IMAGE_PREFIX "%s", path);
+    buf_auto struct buf bytes = BUF_INIT;
+    (void)place;
+    if (type == FTW_D)
+        must(volume_make_dirs(copy, st->st_mode & ALLPERMS, &err), &err);
+    else if (S_ISREG(st->st_mode))
+        must(file_read(&bytes, path, &err) ?: file_replace(copy, bytes.data, bytes.len, &err), &err);
+    return 0;
+}
+
+void node_save_image(struct sim_node *node)
+{
+    if (nftw(node->dir, copy_to_image, 16, FTW_PHYS) != 0)
+        give_up("no image of %s can be made", node->name);
+    node->has_image = true;
+}
+
+void node_restore_image(struct sim_node *node)
+{
+    mem_auto char *image = mem_printf(IMAGE_PREFIX "%s", node->dir);
+    trace("%s gets an old image of its disk", node->name);
+    tree_remove(node->dir);
+    if (rename(image, node->dir) != 0)
+        give_up("the image of %s cannot be restored", node->name);
+    node->has_image = false;
 }

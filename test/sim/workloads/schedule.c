@@ -258,7 +258,13 @@ static void play_episode(void)
 void schedule_play(uint64_t seed, int nodes, int policy)
 {
     world.plan.state = seed;
-    draw_cluster(nodes, policy);
+    draw_cluster(nodes, world.restarts ? PARTITION_SAFE : policy);
+    if (world.restarts) {
+        nodes_found_cluster();
+        fiber_sleep(REACTION_US);
+        restarts_play();
+        return;
+    }
     set_up();
     play_episode();
     if (one_in(5) && !check_has_failed())

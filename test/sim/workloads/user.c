@@ -3,6 +3,8 @@
 
 #include "api_fixture.h"
 
+#include "context/programs.h"
+
 #define TIMEOUT_US (60 * SECOND)
 
 /* It outlives an asker that has given up. */
@@ -31,6 +33,7 @@ static void *serve(void *arg)
 
 struct answer ask(struct sim_node *node, struct question q)
 {
+    static const char *const programs[] = {"system:masters", PROGRAMS_GROUP};
     json_auto_t *body = q.body;
     if (!node->api)
         return (struct answer){0};
@@ -41,7 +44,7 @@ struct answer ask(struct sim_node *node, struct question q)
     if (body)
         json_dump_buf(&x->body, body);
     x->request = (struct api_request){
-        .user = {.name = "admin", .uid = "", .groups = api_masters, .group_count = 2},
+        .user = {.name = "admin", .uid = "", .groups = q.program ? programs : api_masters, .group_count = 2},
         .verb = q.verb,
         .kind = api_kind(q.resource),
         .subresource = "",

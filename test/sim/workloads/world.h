@@ -12,6 +12,7 @@
  *     manifests.c        the objects of workloads
  *     schedule.c         a seed's cluster and faults, …
  *     actions.c          … and what users do meanwhile
+ *     restarts.c         another schedule: shutdowns, boots and old disk images
  *     helm.c             the writes of Helm
  *     check.h            the invariants
  *     mutations.c        ways to break the product
@@ -40,7 +41,7 @@ struct sim_node {
     char name[16], dir[32], address[16];
     struct host process, machine; /* of katena's fibers, and of the containers' */
     uint8_t key[TX_KEY_SIZE];
-    bool autonomous, has_joined;
+    bool autonomous, has_joined, has_image;
     struct ledger *ledger;  /* NULL: katena does not run */
     struct api_server *api; /* NULL: it does not serve yet */
     bool started;           /* all of it */
@@ -134,6 +135,7 @@ struct world {
     enum partition_policy policy;
     bool has_witness;
     bool only_losses; /* --lost */
+    bool restarts;    /* --restarts */
     int64_t latency_us;
     struct space *spaces[2];
     struct workload *release; /* NULL: none */
@@ -166,6 +168,11 @@ void nodes_found_cluster(void);
 void node_power_on(struct sim_node *node);
 void node_power_off(struct sim_node *node);
 void node_crash(struct sim_node *node); /* its containers run on */
+/* It records its orderly stop for the partition policy, and then loses power. */
+void node_stop_in_order(struct sim_node *node);
+/* Of the disk of a node that is off. Restoring uses the image up. */
+void node_save_image(struct sim_node *node);
+void node_restore_image(struct sim_node *node);
 struct sim_node *node_named(const char *name);
 struct sim_node *node_here(void); /* on which the calling fiber runs; NULL: on none */
 
@@ -205,6 +212,7 @@ struct question {
     json_t *body;                            /* taken over; a merge patch for API_PATCH */
     const char *agent;                       /* NULL: kubectl */
     int64_t timeout_us;                      /* 0: a minute */
+    bool program;                            /* the user is in the group katena:programs */
 };
 struct answer ask(struct sim_node *node, struct question question);
 /* The object, or the items; the caller's. NULL: there is none. */
@@ -232,7 +240,7 @@ json_t *helm_records(struct sim_node *node, const struct workload *w); /* those 
 /* Installs the release, or upgrades it to a version. False: it was refused. */
 bool helm_deploy(struct sim_node *node, const struct workload *w, int version);
 
-/* ---- actions.c, schedule.c ---- */
+/* ---- actions.c, restarts.c, schedule.c ---- */
 
 struct sim_node *draw_node(void); /* one that serves */
 /* NULL: it was refused. */
@@ -241,6 +249,7 @@ struct workload *workload_create(struct sim_node *node, struct space *space, enu
                                  const struct sim_node *pinned);
 void shop_install(struct sim_node *node);
 void act_randomly(void);
+void restarts_play(void);
 
 /* nodes 0, policy -1: by the seed. */
 void schedule_play(uint64_t seed, int nodes, int policy);
