@@ -9,7 +9,10 @@ trap net_finish EXIT
 # shellcheck disable=SC2034 # netns.sh reads it
 NET_PROGRAMS[3]=$(release_build)
 net_begin 3
-for i in 1 2 3; do net_node_start "$i"; done
+net_node_start 1
+# Otherwise the second node would raise the feature level beyond that of 0.1.0.
+"$KATENA" partition consistency off --data-dir "$(net_dir 1)"
+for i in 2 3; do net_node_start "$i"; done
 wait_equal 60 3 net_acting 1
 
 # define NODE PLURAL KIND MAXIMUM

@@ -10,6 +10,7 @@ trap members_finish EXIT
 first_release=$(release_build)
 ages_begin
 member_start 1
+mkatena 1 partition consistency off # or the second node would raise the feature level beyond that of 0.1.0
 member_join 2 1
 member_join 3 1
 wait_equal 30 3 ages_acting 1

@@ -13,7 +13,7 @@ wear_katena "$TEST_DIR/old" 23 3 "$old" katena:programs >old.txt &
 runs+=($!)
 for run in "${runs[@]}"; do wait "$run"; done
 grep . new.txt old.txt
-# Only a program's write raises the level.
+# Below level 8 no write would be staged.
 check_equal "$(jq .level new/upgrade.json)" 9
 
 is_true() { awk "BEGIN {exit !($1)}" || fail "not true: $1"; }

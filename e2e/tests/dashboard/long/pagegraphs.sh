@@ -11,7 +11,14 @@ NET_PROGRAMS[3]=$(release_build "$RELEASE_SIXTH")
 NET_OPTIONS=()
 trap net_finish EXIT
 net_begin 3
-net_cluster_start
+for i in 1 2 3; do
+    install -D "$ROOT/build/images/busybox.tar" "$(net_dir $i)/images/busybox.tar"
+    net_node_start $i
+    # Otherwise the second node would raise the feature level beyond that of 0.6.0.
+    [ $i != 1 ] || "$KATENA" partition consistency off --data-dir "$(net_dir 1)"
+done
+wait_equal 180 3 net_acting 1
+wait_for 180 nk 1 wait --for=condition=Ready node/node{1,2,3}
 KUBECONFIG=$(net_dir 1)/kubeconfig
 k create namespace "$NS"
 k cordon node3

@@ -6,6 +6,7 @@
 . "$ROOT/e2e/lib/page.sh"
 trap members_finish EXIT
 member_start 1 --release-key "$("$KATENA" release key ours)"
+mkatena 1 partition consistency off # or the second node would raise the feature level before the dashboard does
 member_join 2 1
 mkdir release
 { cat "$KATENA" && echo later; } >"release/katena-$(dpkg --print-architecture)"

@@ -26,8 +26,9 @@ for i in 1 2; do
     mkdir -p "$(net_dir "$i")/images"
     cp "$ROOT"/build/images/busybox*.tar "$(net_dir "$i")/images/"
 done
-# A majority by the witness would raise the feature level, and keep the older release out.
+# A majority by the witness, or consistency among two servers, would raise the feature level, and keep the older release out.
 net_node_start 1 --partition-witness none --cluster-cidr fd00:42::/56,10.42.0.0/16
+in_net 1 "$KATENA" partition consistency off --data-dir "$(net_dir 1)"
 net_spawn 2 --join 'https://[fd00:99::1]:6443' --token "$(in_net 1 "$KATENA" token create --data-dir "$(net_dir 1)" | tail -1)"
 wait_for 60 nk_inside 1 wait --for=condition=Ready node node1 node2
 for i in 1 2; do net_who_pod "pod$i" "$i"; done | sed 's/0.0.0.0:80/80/' | nk_inside 1 create -f -

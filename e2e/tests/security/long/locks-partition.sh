@@ -10,7 +10,8 @@
 trap net_finish EXIT
 NET_PROGRAMS[3]=$(release_build "$RELEASE_SEVENTH")
 net_begin 3
-for i in 1 2 3; do net_node_start "$i"; done
+# A second server of this release would raise the feature level, so 0.7.0 joins before it.
+for i in 1 3 2; do net_node_start "$i"; done
 wait_equal 90 3 net_acting 1
 at() { "$KATENA" "${@:2}" --kubeconfig "$(net_config "$1")"; }
 for name in both late minority signed; do prices 1 $name | nk 3 apply -f -; done
