@@ -429,11 +429,17 @@ in:     $got"
     done
 }
 
-# wait_equal SECONDS WANTED COMMAND...: until the command prints exactly WANTED.
+# without_quorum_warnings TEXT: one may begin in the middle of a line, after output that ends without a newline.
+without_quorum_warnings() {
+    sed -z 's/Warning: [^ ]* [^\n]*has no quorum[^\n]*\n//g' <<<"$1"
+}
+
+# wait_equal SECONDS WANTED COMMAND...: until the command prints exactly WANTED, apart from the warnings of a server that
+# is cut off.
 wait_equal() {
     local deadline=$((SECONDS + $1)) wanted=$2 got tries=0
     shift 2
-    until got=$("$@" 2>&1) && [ "$got" = "$wanted" ]; do
+    until got=$("$@" 2>&1) && [ "$(without_quorum_warnings "$got")" = "$wanted" ]; do
         [ $SECONDS -lt $deadline ] || fail "not in time: $*
 wanted: $wanted
 got:    $got"
