@@ -270,7 +270,7 @@ spread_again() {
 is_refused() {
     head -c 400000 /dev/zero | tr '\0' x >filler
     ! nk "$1" create configmap "filler-$RANDOM$RANDOM" --from-file filler --request-timeout 20s 2>refused &&
-        grep 'the disk of this node is full' refused
+        grep -E '(the disk of this node|its disk) is full' refused
 }
 # A node counts as down only while it cannot write a block. Small ones may fit again, into pages that have become free.
 is_left_out() {
