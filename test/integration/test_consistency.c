@@ -8,6 +8,7 @@
 #include "ledger/member_view.h"
 #include "request/local.h"
 #include "request/quorum.h"
+#include "request/verbs.h"
 
 #define LONE 2 /* the node that is partitioned from the others */
 
@@ -137,6 +138,46 @@ static void test_controllers_and_writes_wait_until_the_server_is_cut_off(void **
     api_local_client_free(client);
 }
 
+static void *create_lock(void *status)
+{
+    struct api_fixture own = {.server = api[LONE].server, .user = api[LONE].user};
+    struct api_response *response =
+        api_ask(&own, API_CREATE, "configmaps", "default", "", "{\"metadata\":{\"name\":\"lock\"}}");
+    *(int *)status = response->status;
+    api_response_free(response);
+    json_decref(own.warnings);
+    return NULL;
+}
+
+static bool has_two_submissions(struct cluster *unused, void *arg)
+{
+    (void)unused, (void)arg;
+    struct api_verbs *verbs = api[LONE].server->verbs;
+    pthread_mutex_lock(&verbs->lock);
+    bool both = verbs->calls >= 2;
+    pthread_mutex_unlock(&verbs->lock);
+    return both;
+}
+
+/* Either of the two may have become final on the other side. */
+static void test_a_write_that_was_sent_is_not_rejected_by_the_side_that_is_cut_off(void **state)
+{
+    (void)state;
+    pthread_t clients[2];
+    int statuses[2];
+    finish_upgrade();
+    for (size_t i = 0; i < 2; i++)
+        cluster_silence(cluster, LONE, i);
+    for (size_t i = 0; i < 2; i++)
+        pthread_create(&clients[i], NULL, create_lock, &statuses[i]);
+    assert_true(cluster_wait(has_two_submissions, cluster, NULL));
+    for (size_t i = 0; i < 2; i++)
+        cluster_notice_silence(cluster, LONE, i);
+    for (size_t i = 0; i < 2; i++)
+        pthread_join(clients[i], NULL);
+    assert_int_equal(statuses[0] + statuses[1], 201 + 503);
+}
+
 static bool reaches_a_quorum(struct cluster *unused, void *arg)
 {
     (void)unused, (void)arg;
@@ -145,11 +186,25 @@ static bool reaches_a_quorum(struct cluster *unused, void *arg)
     return view.quorum;
 }
 
+/* The peer reports the first block, and never catches up. */
+static void connect_far_behind(const uint8_t *key)
+{
+    struct block_header first;
+    struct message have = {.type = MESSAGE_HAVE, .height = 1};
+    buf_auto struct buf bytes = BUF_INIT;
+    assert_int_equal(blockstore_header_at(ledger_store(api[LONE].ledger), 1, &first, NULL), 0);
+    memcpy(have.hash, first.hash, HASH_SIZE);
+    message_encode(&bytes, &have);
+    ledger_peer_up(api[LONE].ledger, key);
+    ledger_peer_message(api[LONE].ledger, key, bytes.data, bytes.len);
+}
+
 static void test_strict_shows_nothing_while_a_majority_waits_for_a_returning_server(void **state)
 {
     (void)state;
     finish_upgrade();
     cluster_link_all(cluster, LONE, false);
+    assert_true(cluster_wait(has_no_quorum, cluster, NULL));
     for (size_t node = 0; node < LONE; node++) {
         mem_auto char *tainted =
             mem_printf("{\"metadata\":{\"name\":\"node-%zu\"},\"spec\":{\"taints\":[{\"key\":"
@@ -158,7 +213,7 @@ static void test_strict_shows_nothing_while_a_majority_waits_for_a_returning_ser
         api_do(&api[LONE], 201, API_CREATE, "nodes", "", "", tainted);
     }
     assert_true(cluster_wait(has_contact, cluster, &(enum contact){CONTACT_WAIVED}));
-    ledger_peer_up(api[LONE].ledger, cluster->nodes[0].key); /* and it never catches up */
+    connect_far_behind(cluster->nodes[0].key);
     assert_true(cluster_wait(reaches_a_quorum, cluster, NULL));
 
     struct api_response *response = create(LONE, "strict");
@@ -166,9 +221,14 @@ static void test_strict_shows_nothing_while_a_majority_waits_for_a_returning_ser
     api_response_free(response);
     json_auto_t *list = api_ok(&api[LONE], 200, API_LIST, "configmaps", "strict", "", NULL);
     assert_int_equal(json_array_size(json_at(list, "items")), 0);
+
+    assert_false(stages(LONE, "default"));
+    assert_true(quorum_has_warned(api[LONE].warnings));
 }
 
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test_setup_teardown(test_a_write_that_was_sent_is_not_rejected_by_the_side_that_is_cut_off,
+                                    set_up, tear_down),
     cmocka_unit_test_setup_teardown(test_writes_are_staged_unless_an_exception_applies, set_up, tear_down),
     cmocka_unit_test_setup_teardown(test_controllers_and_writes_wait_until_the_server_is_cut_off, set_up,
                                     tear_down),

@@ -17,14 +17,14 @@ head -c 400000 /dev/zero | tr '\0' x >filler
 for round in $(seq 60); do
     ! grep -q 'was not written' "$TEST_DIR/node3.log" || break
     nk $((round % 3 + 1)) -n full create configmap "filler-$round" --from-file=filler --request-timeout 10s >/dev/null 2>refused ||
-        grep 'the disk' refused || fail "a write is not answered: $(cat refused)"
+        grep 'disk' refused || fail "a write is not answered: $(cat refused)"
 done
 grep 'was not written' "$TEST_DIR/node3.log" >/dev/null || fail "node 3 has room for everything: $(df "$(net_dir 3)")"
 # Pages that become free, also seconds later, may let it write some more blocks after the first failure.
 refuses() {
     nk 3 -n full create configmap "more-$(date +%s%N)" --from-file=filler --request-timeout 10s >/dev/null 2>refused && return 1
-    grep -q 'the disk' refused || cat refused >>unanswered
-    grep -q 'the disk of this node is full' refused && ! net_ready 3 &&
+    grep -q 'disk' refused || cat refused >>unanswered
+    grep -qE 'disk (of this node )?is full' refused && ! net_ready 3 &&
         [[ $(nk 3 get --raw /readyz/etcd 2>&1) = *"its disk is full"* ]] &&
         [[ $(nk 3 get --raw /metrics/slis) = *'kubernetes_healthcheck{name="etcd",type="readyz"} 0'* ]]
 }
@@ -32,7 +32,8 @@ wait_for 90 refuses
 [ ! -e unanswered ] || fail "a write is not answered: $(cat unanswered)"
 for path in '/readyz?exclude=etcd' /livez/etcd; do check_equal "$(nk 3 get --raw "$path")" ok; done
 nk 1 -n full create configmap by-one >/dev/null
-nk 3 get namespace full >/dev/null # it can still be read
+check_fails "its disk is full" nk 3 get namespace full
+nk 3 get --raw '/api/v1/namespaces/full?resourceVersion=0' >/dev/null # its old state can still be read
 counts_as_down() {
     nk 1 -n full create configmap "more-$(date +%s%N)" --from-file=filler >/dev/null
     "$KATENA" node list --data-dir "$(net_dir 1)" -o json | jq -e '.items[2].live | not'

@@ -66,5 +66,5 @@ echo "a server whose disk has failed sends people elsewhere"
 disk_abort 3
 wait_for 60 nk 1 create configmap unseen
 answer=$(ask $MAPS/unseen)
-for text in "HTTP/1.1 503" "Retry-After: 1" "node3 is not ready"; do check_contains "$answer" "$text"; done
+for text in "HTTP/1.1 503" "Connection: close" "node3 is not ready"; do check_contains "$answer" "$text"; done
 net_end 3 KILL

@@ -383,13 +383,13 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     return k;
 }
 
-/* Admission may refuse for want of a webhook whose pod this very node is to run, and another
- * writer may change the Node meanwhile. */
+/* Admission may refuse for want of a webhook whose pod this very node is to run, another writer may
+ * change the Node meanwhile, and the server or its quorum may be unavailable. */
 static int register_first(struct kubelet *k, struct err *err)
 {
     int rc = kubelet_register_node(k, err);
     if (rc != ERR_INTERNAL && rc != ERR_FORBIDDEN && rc != ERR_INVALID && rc != ERR_BAD_REQUEST &&
-        rc != ERR_CONFLICT && !(k->agent && rc == ERR_UNAVAILABLE))
+        rc != ERR_CONFLICT && rc != ERR_UNAVAILABLE)
         return rc;
     pool_schedule(k->pool, &k->node_task, 0);
     return 0;

@@ -96,8 +96,9 @@ static void add_retry_after(const struct http_request *request, int status, stru
     int seconds = request->response ? request->response->retry_after_s : status == MHD_HTTP_TOO_MANY_REQUESTS;
     char text[12];
     if (!seconds && !request->api.submitted && status == MHD_HTTP_SERVICE_UNAVAILABLE &&
-        (atomic_load(&request->http->leaving_port) || request->unconfirmed ||
-         (http_is_own_watch(request) && ledger_is_left_behind(request->http->server->ledger))))
+        (atomic_load(&request->http->leaving_port) ||
+         (ledger_is_left_behind(request->http->server->ledger) ? http_is_own_watch(request)
+                                                               : request->unconfirmed)))
         seconds = 1; /* nothing was written, and the next attempt may find a server that is current */
     if (!seconds || (request->relay && MHD_get_response_header(response, "Retry-After")))
         return;

@@ -132,7 +132,16 @@ static void begin_patient(struct http_request *request)
         refuse_unconfirmed(request);
 }
 
-/* A request that had failed on an older state is refused in a way that makes its client repeat it. */
+/* Whether the request would be authenticated or routed in another way now. */
+static bool is_outdated(struct http_request *request, uint64_t height_before)
+{
+    if (request->err.code)
+        return request->final_height != height_before;
+    kind_set_auto const struct kind_set *kinds = kinds_now(request->http->server->kinds);
+    return request->revocations != atomic_load(&request->http->revocations) || kinds != request->kinds;
+}
+
+/* An outdated request is refused in a way that makes its client repeat it. */
 static bool pass_patient(struct http_request *request)
 {
     const struct read_waiter *waiter = &request->barrier.waiter;
@@ -145,7 +154,7 @@ static bool pass_patient(struct http_request *request)
         return false;
     if (waiter->alone && !ledger_is_left_behind(request->http->server->ledger))
         request->barrier.mode = READ_LENIENT;
-    else if (!waiter->confirmed || (request->err.code && request->final_height != height_before))
+    else if (!waiter->confirmed || is_outdated(request, height_before))
         refuse_unconfirmed(request);
     return true;
 }

@@ -19,10 +19,9 @@ const char *quorum_noun(const struct ledger_reach *reach)
 
 char *quorum_warning(struct api_server *server)
 {
-    struct ledger_reach reach = ledger_reach(server->ledger);
-    return reach.quorum ? NULL
-                        : mem_printf(NO_QUORUM ": " NOT_FINAL, server->node_name, reach.voters_reachable,
-                                     reach.voters, quorum_noun(&reach));
+    bool has_quorum =
+        ledger_reach(server->ledger).quorum && !ledger_has_majority_without_quorum(server->ledger);
+    return has_quorum ? NULL : quorum_cut_off_warning(server, true);
 }
 
 char *quorum_cut_off_warning(struct api_server *server, bool writes)

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/worker.h"
+#include "context/consistency.h"
 #include "chain/block.h"
 #include "chain/wire.h"
 #include "ledger/versions.h"
@@ -428,6 +429,8 @@ static bool was_renewed(const struct renewal_entry *entry)
 void renewals_await_sure(struct api_server *server)
 {
     struct api_renewals *r = server->renewals;
+    if (consistency_is_in_doubt(server)) /* nothing can be written yet, and requests wait anyway */
+        return;
     pthread_mutex_lock(&r->shared.lock);
     await_none(r, is_unsure, START_WAIT_S);
     pthread_mutex_unlock(&r->shared.lock);

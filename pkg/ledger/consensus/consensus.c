@@ -263,7 +263,6 @@ static int step_event(struct consensus *c, const struct consensus_event *event, 
 {
     switch (event->type) {
     case CONSENSUS_SUBMIT:
-        contact_follow(c);
         submit_own(c, event->tx, event->token, event->more);
         return 0;
     case CONSENSUS_TICK:
@@ -367,6 +366,7 @@ int consensus_step(struct consensus *c, const struct consensus_event *event, str
     c->majority = event->majority;
     c->contact.steady_us = event->steady_us;
     c->contact.resumed_us = event->resumed_us;
+    contact_follow(c);
     int rc = step_event(c, event, err);
     recovery_act(c);
     if (!event->more)

@@ -59,6 +59,7 @@ struct voter_counts {
 static bool is_current(const struct consensus *c, const struct node *n)
 {
     return n->indirect || n->caught_up || n->final_height > c->final_height ||
+           n->have_height > c->head.height ||
            (n->have_known && n->common_height + READY_BLOCKS >= c->head.height);
 }
 
@@ -83,7 +84,11 @@ static int64_t find_deadline_us(struct consensus *c)
     struct contact_state *contact = &c->contact;
     const struct voter_counts counts = count_voters(c);
     uint32_t quorum = consensus_quorum(c);
-    if (stage_is_waived(c) || (counts.live >= quorum && counts.unmetered < quorum)) {
+    /* After a start, a voter that has yet to connect may be near. */
+    bool is_metered = counts.live >= quorum && counts.unmetered < quorum &&
+                      (counts.live == c->sets[c->head_set]->acting.count ||
+                       contact->steady_us >= contact->resumed_us + AFTER_RESUME_US);
+    if (stage_is_waived(c) || is_metered) {
         contact->lost_us = 0;
         return CONTACT_IS_WAIVED;
     }
@@ -101,7 +106,9 @@ static int64_t find_deadline_us(struct consensus *c)
 
 void contact_follow(struct consensus *c)
 {
-    c->contact.deadline_us = c->alone ? CONTACT_HAS_QUORUM : find_deadline_us(c);
+    int64_t deadline_us = c->alone ? CONTACT_HAS_QUORUM : find_deadline_us(c);
+    c->contact.has_changed |= deadline_us != c->contact.deadline_us;
+    c->contact.deadline_us = deadline_us;
 }
 
 /* ---- deferred transactions ---- */
@@ -131,8 +138,8 @@ static void take_deferred(struct consensus *c, bool gives_up)
             submit_own(c, item->tx, item->token, true);
             continue;
         }
-        answer_verdict(c, &(struct submitter){item->token, item->tx->id, item->tx->staged}, ERR_UNAVAILABLE,
-                       CONSENSUS_UNCONFIRMED);
+        const struct submitter to = submitter_of(item);
+        answer_verdict(c, &to, ERR_UNAVAILABLE, CONSENSUS_UNCONFIRMED);
         tx_free(item->tx);
     }
 }
@@ -148,10 +155,10 @@ static int64_t deferred_due_us(const struct consensus *c)
 void contact_act(struct consensus *c)
 {
     struct contact_state *contact = &c->contact;
-    int64_t before_us = contact->deadline_us;
     contact_follow(c);
-    if (contact->deadline_us != before_us)
+    if (contact->has_changed)
         answers_release(c);
+    contact->has_changed = false;
     if (contact_is_alone(c) || contact->final_height != c->final_height)
         contact->deferring_us = 0;
     contact->final_height = c->final_height;

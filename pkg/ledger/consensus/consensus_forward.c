@@ -121,7 +121,7 @@ void submit_own(struct consensus *c, struct tx *tx, void *token, bool more)
     struct err err;
     if (tx->staged == TX_STAGED_OR_ALONE && contact_is_alone(c))
         tx->staged = TX_UNSTAGED;
-    if (!c->alone && answer_if_in_chain(c, &(struct submitter){token, tx->id, tx->staged})) {
+    if (!c->alone && answer_if_in_chain(c, &(struct submitter){token, tx->id, tx->staged, tx})) {
         tx_free(tx);
         return;
     }

@@ -90,18 +90,23 @@ void flight_depart_record(struct consensus *c)
 
 /* ---- blocks that are given up ---- */
 
+struct tx *submission_copy(const struct tx *tx, enum tx_staging staged)
+{
+    struct tx *copy;
+    if (tx_decode(&copy, tx->encoded, tx->encoded_len, NULL) != 0)
+        return NULL;
+    copy->trusted = true;
+    copy->staged = staged;
+    return copy;
+}
+
 /* A copy of a block's transaction; NULL: it has no such. */
 static struct tx *tx_copy(const struct block *block, const uint8_t tx_id[TX_ID_SIZE], enum tx_staging staged)
 {
-    struct tx *tx = NULL;
     for (uint32_t i = 0; i < block->header.tx_count; i++)
-        if (memcmp(block->txs[i]->id, tx_id, TX_ID_SIZE) == 0 &&
-            tx_decode(&tx, block->txs[i]->encoded, block->txs[i]->encoded_len, NULL) == 0) {
-            tx->trusted = true;
-            tx->staged = staged;
-            break;
-        }
-    return tx;
+        if (memcmp(block->txs[i]->id, tx_id, TX_ID_SIZE) == 0)
+            return submission_copy(block->txs[i], staged);
+    return NULL;
 }
 
 /* It may have been submitted or forwarded again in the meantime. */
@@ -137,12 +142,13 @@ void flight_put_back(struct consensus *c, struct flight *f)
     flight_free(c, f);
 }
 
-/* Who has not been answered yet waits on: the transaction is pending again. A rejected one is not kept. */
+/* Who has not been answered yet waits on: the transaction is pending again. A program's rejected one is not
+ * kept. */
 static void waiting_reclaim(struct consensus *c, const struct waiting *w)
 {
     struct err err = {.message = CONSENSUS_UNCONFIRMED};
     const struct block *block = w->code ? NULL : answer_block(c, w->height, &err);
-    struct tx *tx = block ? tx_copy(block, w->tx_id, w->staged) : NULL;
+    struct tx *tx = block ? tx_copy(block, w->tx_id, w->staged) : w->rejected;
     free(w->text);
     if (!tx) {
         answer_rejected(c, w->token, w->tx_id, ERR_UNAVAILABLE, err.message);
@@ -207,7 +213,7 @@ static int rewound(struct consensus *c, struct err *err)
 static void item_reject(struct consensus *c, const struct factory_item *item)
 {
     if (item->from == 0) {
-        answer_verdict(c, &(struct submitter){item->token, item->tx_id, item->staged}, item->code,
+        answer_verdict(c, &(struct submitter){item->token, item->tx_id, item->staged, item->tx}, item->code,
                        item->message);
         return;
     }
@@ -225,8 +231,8 @@ static void batch_answer(struct consensus *c, const struct factory_batch *batch)
         if (item->code)
             item_reject(c, item);
         else if (item->from == 0)
-            answer_included(c, &(struct submitter){item->token, item->tx_id, item->staged}, c->head.height,
-                            block_rv(c->head.time_us, item->first_output));
+            answer_included(c, &(struct submitter){item->token, item->tx_id, item->staged, NULL},
+                            c->head.height, block_rv(c->head.time_us, item->first_output));
     }
 }
 

@@ -189,6 +189,7 @@ struct waiting {
     int64_t since_us;
     enum tx_staging staged; /* the block of that height must be final */
     int code;               /* of a staged one that this block has rejected */
+    struct tx *rejected;    /* owned: a copy of that one, if it is to be tried again after a reorg */
     char *text;             /* owned */
 };
 
@@ -246,6 +247,7 @@ struct contact_state {
     int64_t deadline_us;           /* consensus_contact_deadline_us */
     int64_t lost_us;               /* when this node last lost a quorum; 0: it has had none to lose */
     int64_t distance_us;           /* consensus_contact_distance_us */
+    bool has_changed;              /* that deadline, since the waiting answers were last looked at */
     struct pending *deferred;
     int64_t again_us;      /* when those are submitted again */
     int64_t deferring_us;  /* since when some have been deferred while nothing became final; 0: none */
@@ -453,11 +455,12 @@ struct submitter {
     void *token;
     const uint8_t *tx_id;
     enum tx_staging staged;
+    const struct tx *tx; /* NULL: it is in a block */
 };
 
 static inline struct submitter submitter_of(const struct pending_item *item)
 {
-    return (struct submitter){item->token, item->tx->id, item->tx->staged};
+    return (struct submitter){item->token, item->tx->id, item->tx->staged, item->tx};
 }
 
 void out_begin(struct consensus *c);
@@ -505,6 +508,8 @@ int flight_failed(struct consensus *c, struct err *err);
 /* Frees the flight of a block that was built or validated, but is not written. Its body is kept, and the
  * transactions of an own one are pending again. */
 void flight_put_back(struct consensus *c, struct flight *f);
+/* A transaction that this node has checked, to be submitted again; NULL: it cannot be decoded. */
+struct tx *submission_copy(const struct tx *tx, enum tx_staging staged);
 /* Makes a finished flight of a batch that gave no block. */
 void flight_abandon(struct consensus *c, struct flight *f);
 

@@ -24,8 +24,10 @@ void out_free(struct consensus *c)
     for (size_t i = 0; i < c->held_count; i++)
         free(c->held[i].text);
     free(c->held);
-    for (size_t i = 0; i < c->waiting_count; i++)
+    for (size_t i = 0; i < c->waiting_count; i++) {
         free(c->waiting[i].text);
+        tx_free(c->waiting[i].rejected);
+    }
     free(c->garbage);
     free(c->answers);
     free(c->sends);
@@ -298,6 +300,8 @@ void answer_verdict(struct consensus *c, const struct submitter *to, int code, c
     struct waiting *waiting = waiting_add(c, to, c->head.height);
     waiting->code = code;
     waiting->text = mem_strdup(text);
+    if (to->staged == TX_STAGED_OR_ALONE && to->tx)
+        waiting->rejected = submission_copy(to->tx, to->staged);
 }
 
 void answer_block_drop(struct consensus *c)
@@ -367,6 +371,7 @@ static bool waiting_answer(struct consensus *c, const struct waiting *w, const s
     else
         answer_give(c, w->token, w->tx_id, w->height, w->rv);
     free(w->text);
+    tx_free(w->rejected);
     return true;
 }
 

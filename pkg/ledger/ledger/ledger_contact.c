@@ -80,14 +80,22 @@ void ledger_stage_by(struct ledger *ledger, ledger_staging_fn fn, void *arg)
 }
 
 /* Changes of the members have their own rules for finality, and some are made to regain a quorum. */
-void ledger_contact_stage(struct ledger *ledger, struct tx *tx)
+void ledger_contact_stage(struct ledger *ledger, struct work *submission)
 {
+    struct tx *tx = submission->tx;
     const struct ledger_staging *staging = &ledger->contact.staging;
     if (ledger->only_member || tx->staged || !staging->fn)
         return;
     for (size_t i = 0; i < tx->output_count; i++)
         if (ledger_is_about_members(&tx->outputs[i].key))
             return;
-    if (staging->fn(staging->arg, tx))
-        tx->staged = TX_STAGED_OR_ALONE;
+    if (!staging->fn(staging->arg, tx))
+        return;
+    tx->staged = TX_STAGED_OR_ALONE;
+    submission->staged_us = ledger->contact.announced == CONTACT_QUORUM ? clock_mono_us() : 0;
+}
+
+bool ledger_contact_is_in_doubt(struct ledger *ledger, const struct work *submission)
+{
+    return submission->staged_us && ledger_was_cut_off(ledger, submission->staged_us);
 }

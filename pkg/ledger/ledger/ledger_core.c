@@ -211,7 +211,7 @@ static void do_work(struct ledger *ledger, struct work *work)
         if (ledger_refuse(ledger, work))
             return;
         submission_begin(ledger, work);
-        ledger_contact_stage(ledger, work->tx);
+        ledger_contact_stage(ledger, work);
         event.type = CONSENSUS_SUBMIT;
         event.tx = work->tx;
         event.token = work;

@@ -72,6 +72,7 @@ struct work {
     ledger_done_fn done;    /* NULL: it was answered, but the core has it still */
     void *arg;
     bool replay;                /* takes the place of another transaction */
+    int64_t staged_us;          /* monotonic: when it got TX_STAGED_OR_ALONE with a quorum; 0: it did not */
     bool again;                 /* an orphan as it is */
     uint64_t orphan;            /* its block was abandoned before it was answered: its number as an orphan */
     struct work *older, *newer; /* submissions that are not answered */
@@ -312,7 +313,10 @@ int64_t ledger_contact_deadline_us(struct ledger *ledger);
 /* The caller has the core. publish returns whether the contact has changed; wake when it will by itself. */
 bool ledger_contact_publish(struct ledger *ledger);
 int64_t ledger_contact_wake_us(const struct ledger *ledger);
-void ledger_contact_stage(struct ledger *ledger, struct tx *tx);
+void ledger_contact_stage(struct ledger *ledger, struct work *submission);
+/* Whether a quorum may have included the submission before this node was cut off, so that a rejection by this
+ * side proves nothing. */
+bool ledger_contact_is_in_doubt(struct ledger *ledger, const struct work *submission);
 
 /* ledger_core.c */
 int ledger_core_start(struct ledger *ledger, struct err *err);

@@ -298,9 +298,14 @@ static void note_answer(struct ledger *ledger, const struct work *submission,
     }
 }
 
-void ledger_answer(struct ledger *ledger, const struct consensus_answer *a)
+void ledger_answer(struct ledger *ledger, const struct consensus_answer *answer)
 {
+    struct consensus_answer own = *answer, *a = &own;
     struct work *submission = a->token;
+    if (a->code && ledger_contact_is_in_doubt(ledger, submission)) { /* a retry could apply it twice */
+        a->code = ERR_UNAVAILABLE;
+        a->message = CONSENSUS_UNCONFIRMED;
+    }
     assert(submission->type == WORK_SUBMIT && !memcmp(submission->id, a->tx_id, TX_ID_SIZE));
     struct ledger_result result = {.code = a->code, .message = a->message, .height = a->height, .rv = a->rv};
     memcpy(result.tx_id, a->tx_id, TX_ID_SIZE);

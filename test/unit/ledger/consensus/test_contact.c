@@ -221,6 +221,57 @@ static void test_a_connected_quorum_that_finalizes_nothing_is_given_up(void **st
     assert_int_equal(count_copies(0, token), 0);
 }
 
+/* Depending on the slot, the node's own branch or the others' judges it first. */
+static void test_a_rejection_by_a_branch_that_is_abandoned_is_tried_again(void **state)
+{
+    (void)state;
+    cluster_begin_current(c, 3);
+    for (uint32_t i = 0; i < 12; i++) {
+        mem_auto char *name = mem_printf("lock%u", i);
+        isolate(0);
+        await(cluster_submit(c, 0, cluster_create(c, 0, "namespaces", "", name)));
+        await(submit(1));
+        cluster_run(c, SECOND_US);
+        struct tx *tx = cluster_create(c, 0, "namespaces", "", name);
+        tx->staged = TX_STAGED_OR_ALONE;
+        cluster_connect(c, 0);
+        size_t token = cluster_submit(c, 0, tx);
+        await(token);
+        assert_true(is_final(0, token));
+        cluster_run(c, 3 * SECOND_US);
+    }
+}
+
+static void test_a_node_whose_only_peer_is_ahead_has_a_quorum(void **state)
+{
+    (void)state;
+    cluster_begin_current(c, 2);
+    isolate(0);
+    cluster_run(c, 60 * SECOND_US);
+    for (uint32_t i = 0; i < 100; i++)
+        await(submit(1));
+    cluster_connect(c, 0);
+    cluster_run(c, CLUSTER_DELAY_US + CLUSTER_DISK_US);
+    assert_int_equal(contact_of(0), CONTACT_QUORUM);
+    assert_int_equal(contact_of(1), CONTACT_CUT_OFF);
+    cluster_run(c, 10 * SECOND_US);
+    assert_int_equal(contact_of(1), CONTACT_QUORUM);
+}
+
+static void test_a_metered_peer_does_not_end_the_search_after_a_start(void **state)
+{
+    (void)state;
+    cluster_begin_current(c, 3);
+    cluster_kill(c, 0);
+    cluster_start(c, 0);
+    cluster_link(c, 0, 2, true);
+    cluster_step(c, 0, (struct consensus_event){.type = CONSENSUS_METERED, .peer = c->nodes[2].public_key});
+    assert_int_equal(contact_of(0), CONTACT_SEEKING);
+    cluster_run(c, 5 * SECOND_US);
+    cluster_step(c, 0, (struct consensus_event){.type = CONSENSUS_TICK});
+    assert_int_equal(contact_of(0), CONTACT_WAIVED);
+}
+
 static void set_distance(uint32_t a, uint32_t b, int64_t round_trip_us)
 {
     struct consensus_event event = {.type = CONSENSUS_DISTANCE, .round_trip_us = round_trip_us};
@@ -255,6 +306,9 @@ static void test_a_distant_voter_produces_only_while_the_quorum_needs_it(void **
 }
 
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test_teardown(test_a_rejection_by_a_branch_that_is_abandoned_is_tried_again, teardown),
+    cmocka_unit_test_teardown(test_a_node_whose_only_peer_is_ahead_has_a_quorum, teardown),
+    cmocka_unit_test_teardown(test_a_metered_peer_does_not_end_the_search_after_a_start, teardown),
     cmocka_unit_test_teardown(test_a_write_is_final_when_it_is_acknowledged, teardown),
     cmocka_unit_test_teardown(test_a_node_that_starts_alone_tries_for_five_seconds, teardown),
     cmocka_unit_test_teardown(test_a_node_that_has_resumed_tries_again, teardown),
