@@ -10,9 +10,10 @@
 #include <string.h>
 
 #define STEPS 12
+#define LOCKS (2 * STEPS) /* each step adds one for people, and one for programs */
 #define BOOT_US (60 * SECOND)
 
-static const struct sim_node *holders[STEPS]; /* through which each lock was granted; NULL: it was not */
+static const struct sim_node *holders[LOCKS]; /* through which each lock was granted; NULL: it was not */
 
 static int64_t draw(int64_t low, int64_t high)
 {
@@ -22,7 +23,7 @@ static int64_t draw(int64_t low, int64_t high)
 /* A person may not rely on a response with a warning. */
 static void compete(struct sim_node *node, int lock)
 {
-    bool program = dice_one_in(&world.plan, 2);
+    bool program = lock % 2;
     json_t *body = json_pack("{s{so} s{ss}}", "metadata", "name", json_sprintf("lock-%d", lock), "data",
                              "holder", node->name);
     answer_auto struct answer answer =
@@ -39,7 +40,7 @@ static void compete_everywhere(int step)
 {
     each_node(node)
     {
-        for (int lock = step ? step - 1 : 0; node->api && lock <= step; lock++)
+        for (int lock = 0; node->api && lock < 2 * (step + 1); lock++)
             compete(node, lock);
     }
 }
@@ -84,13 +85,13 @@ static void play_step(int step)
     compete_everywhere(step);
     if (node->ledger)
         await_start(node);
-    fiber_sleep(uses_image ? REACTION_US : draw(0, 2 * NOTICED_US));
+    fiber_sleep(uses_image ? REACTION_US : draw(0, REACTION_US));
     compete_everywhere(step);
 }
 
 static void check_locks(struct sim_node *node)
 {
-    for (int lock = 0; lock < STEPS; lock++) {
+    for (int lock = 0; lock < LOCKS; lock++) {
         mem_auto char *name = mem_printf("lock-%d", lock);
         json_auto_t *object = holders[lock] ? user_get(node, "configmaps", "default", name) : NULL;
         if (holders[lock])
