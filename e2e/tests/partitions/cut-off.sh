@@ -49,16 +49,23 @@ wait_for 60 net_agree
 
 echo "a request that waits for the others gets the current state"
 nk 1 create -f - <<<"{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: reader}, rules: [{apiGroups: [''], resources: [configmaps], verbs: [get]}]}"
+nk 1 create serviceaccount former
+nk 1 create rolebinding former --role reader --serviceaccount default:former
+token=$(nk 1 create token former)
+wait_for 60 net_agree
 start_without_peers awaited
+nk 1 delete serviceaccount former
 nk 1 create rolebinding newcomer --role reader --user newcomer
 ask $MAPS/awaited >object &
 ask $MAPS/first -H 'Impersonate-User: newcomer' >permitted &
+curl -ksi -H "Authorization: Bearer $token" "https://10.99.0.3:6443$MAPS/awaited" >revoked &
 create $MAPS awaited >duplicate &
 net_heal
 wait
 # On a busy machine the server may have given up before the heal, and must have said so then.
 grep -qE "HTTP/1.1 200|$WARNING" object || violated "a stale read: $(cat object)"
 grep -qE "HTTP/1.1 200|Retry-After|$WARNING" permitted || violated "a stale refusal: $(cat permitted)"
+grep -qE "HTTP/1.1 (401|503)" revoked || violated "a revoked token is served: $(cat revoked)"
 grep -qE "HTTP/1.1 409|$WARNING" duplicate || violated "an object was created twice: $(cat duplicate)"
 wait_for 60 net_agree
 

@@ -132,13 +132,15 @@ static void begin_patient(struct http_request *request)
         refuse_unconfirmed(request);
 }
 
-/* Whether the request would be authenticated or routed in another way now. */
+/* Whether the request may be authenticated or routed in another way now. The verb authorizes it later. */
 static bool is_outdated(struct http_request *request, uint64_t height_before)
 {
-    if (request->err.code)
+    struct api_server *server = request->http->server;
+    if (request->err.code || request->impersonator.name)
         return request->final_height != height_before;
-    kind_set_auto const struct kind_set *kinds = kinds_now(request->http->server->kinds);
-    return request->revocations != atomic_load(&request->http->revocations) || kinds != request->kinds;
+    kind_set_auto const struct kind_set *kinds = kinds_now(server->kinds);
+    return (request->kind->custom && kinds != request->kinds) ||
+           (request->who->claims && !authn_still_bound(server, request->who->claims));
 }
 
 /* An outdated request is refused in a way that makes its client repeat it. */
