@@ -9,13 +9,20 @@
 
 #define DIVERGENCE_US INT64_C(120000000) /* many attempts to connect */
 
+/* Only a peer's message sets `stalled`, and none comes once the others have finalized a staged block. */
+static bool write_hangs(struct ledger *ledger)
+{
+    int64_t stall_at_us = atomic_load(&ledger->stall_at_us);
+    return ledger->stalled || (stall_at_us && ledger->member_count > 1 && clock_mono_us() >= stall_at_us);
+}
+
 enum ledger_readiness ledger_readiness(struct ledger *ledger)
 {
     if (ledger->removed)
         return LEDGER_REMOVED;
     if (ledger->outdated && ledger_reach(ledger).quorum)
         return LEDGER_DIVERGED;
-    if (ledger_is_stuck(ledger) || ledger->stalled)
+    if (ledger_is_stuck(ledger) || write_hangs(ledger))
         return LEDGER_DISK_FAILING;
     return ledger->needs_snapshot || ledger->outrun_height || ledger->recovering ? LEDGER_CATCHING_UP
                                                                                  : LEDGER_READY;
