@@ -17,7 +17,7 @@ layer=pkg/ledger
 git -C "$ROOT" cat-file -e "${!release}:$layer/consensus" 2>/dev/null || layer=pkg # before the layers had folders
 git -C "$ROOT" archive "${!release}:$layer" 'consensus/*.c' consensus/consensus_internal.h 'factory/*.c' \
     'validator/check_*.c' validator/validator.c validator/validator_internal.h |
-    tar -x -C "$dir" --exclude message.c
+    tar -x -C "$dir" --exclude message.c --exclude read_index.c
 cc -std=gnu17 -D_GNU_SOURCE -shared -fPIC -Wl,-Bsymbolic -I "$dir" -I "$ROOT/pkg/lib" -I "$ROOT/pkg/ledger" \
     -o "$dir/core.so" "$dir"/*/*.c
 "$simulator" --earlier "$dir/core.so" "$@"
