@@ -11,6 +11,7 @@
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
 #include <jansson.h>
+#include <pthread.h>
 #include <string.h>
 
 #define PKI_RENEW_BEFORE_S (30LL * 24 * 3600)
@@ -19,11 +20,20 @@
 #define PKI_CERT_LIFETIME_S (365LL * 24 * 3600)
 #define PKI_HISTORY_FILE "key-history.json"
 
+#define PKI_TOKEN_DIGEST_SIZE 32
+
+/* The SHA-256 digests of tokens whose signatures are valid. Each digest has one slot. */
+struct pki_verified {
+    pthread_mutex_t lock;
+    uint8_t digests[256][PKI_TOKEN_DIGEST_SIZE];
+};
+
 /* The public half of a service account key. */
 struct pki_verifier {
     gnutls_pubkey_t key;
     char *kid;    /* base64url of the SHA-256 of the public key */
     char *header; /* base64url of the one JOSE header that is made and accepted for it */
+    struct pki_verified verified;
 };
 
 struct pki {

@@ -138,6 +138,8 @@ int pki_token_open(struct pki *pki, struct err *err)
 {
     pki->verifier_count = 1 + json_array_size(pki->overlapping);
     pki->verifiers = mem_calloc(pki->verifier_count, sizeof(*pki->verifiers));
+    for (size_t i = 0; i < pki->verifier_count; i++)
+        pthread_mutex_init(&pki->verifiers[i].verified.lock, NULL);
     int rc = token_key_load(pki, err);
     for (size_t i = 1; !rc && i < pki->verifier_count; i++)
         rc = former_key_load(&pki->verifiers[i], json_array_get(pki->overlapping, i - 1), err);
@@ -152,6 +154,7 @@ void pki_token_close(struct pki *pki)
         gnutls_pubkey_deinit(pki->verifiers[i].key);
         free(pki->verifiers[i].kid);
         free(pki->verifiers[i].header);
+        pthread_mutex_destroy(&pki->verifiers[i].verified.lock);
     }
     free(pki->verifiers);
     gnutls_privkey_deinit(pki->token_key);
@@ -216,7 +219,30 @@ static bool signature_holds(const struct pki_verifier *verifier, const char *tex
     return rc >= 0;
 }
 
-static const struct pki_verifier *verifier_of(const struct pki *pki, const char *token)
+/* Verifying a signature costs more than all the rest of a read, and a client sends one token for a long time.
+ * signed_len: of the header and the claims. */
+static bool is_genuine(struct pki_verifier *verifier, const char *token, size_t signed_len,
+                       const uint8_t raw[SIGNATURE_SIZE])
+{
+    struct pki_verified *verified = &verifier->verified;
+    uint8_t digest[PKI_TOKEN_DIGEST_SIZE];
+    if (gnutls_hash_fast(GNUTLS_DIG_SHA256, token, strlen(token), digest) < 0)
+        return false;
+    uint8_t *slot = verified->digests[digest[0]];
+    pthread_mutex_lock(&verified->lock);
+    bool is_cached = !memcmp(slot, digest, sizeof(digest));
+    pthread_mutex_unlock(&verified->lock);
+    if (is_cached)
+        return true;
+    if (!signature_holds(verifier, token, signed_len, raw))
+        return false;
+    pthread_mutex_lock(&verified->lock);
+    memcpy(slot, digest, sizeof(digest));
+    pthread_mutex_unlock(&verified->lock);
+    return true;
+}
+
+static struct pki_verifier *verifier_of(const struct pki *pki, const char *token)
 {
     for (size_t i = 0; i < pki->verifier_count; i++) {
         size_t len = strlen(pki->verifiers[i].header);
@@ -232,7 +258,7 @@ int pki_verify_token(struct pki *pki, const char *token, struct buf *claims, str
     size_t len = strnlen(token, TOKEN_MAX + 1);
     if (len > TOKEN_MAX)
         return err_set(err, ERR_UNAUTHORIZED, "the token is too long");
-    const struct pki_verifier *verifier = verifier_of(pki, token);
+    struct pki_verifier *verifier = verifier_of(pki, token);
     if (!verifier)
         return err_set(err, ERR_UNAUTHORIZED, "the token was not issued by this cluster");
     const char *payload = token + strlen(verifier->header) + 1;
@@ -241,7 +267,7 @@ int pki_verify_token(struct pki *pki, const char *token, struct buf *claims, str
     if (!dot || !pki_base64url_decode(&signature, dot + 1, strlen(dot + 1)) ||
         signature.len != SIGNATURE_SIZE)
         return err_set(err, ERR_UNAUTHORIZED, "the token is malformed");
-    if (!signature_holds(verifier, token, (size_t)(dot - token), (const uint8_t *)signature.data))
+    if (!is_genuine(verifier, token, (size_t)(dot - token), (const uint8_t *)signature.data))
         return err_set(err, ERR_UNAUTHORIZED, "the token's signature is invalid");
     if (!pki_base64url_decode(claims, payload, (size_t)(dot - payload)))
         return err_set(err, ERR_UNAUTHORIZED, "the token is malformed");

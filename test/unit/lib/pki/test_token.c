@@ -46,9 +46,13 @@ static void test_every_changed_byte_is_noticed(void **state)
     struct buf claims = BUF_INIT;
     assert_int_equal(pki_sign_token(test_pki, "{\"sub\":\"x\"}", &token, NULL), 0);
     for (size_t i = 0; i < token.len; i++) {
+        /* The right token is in the cache, and a wrong one does not get into it. */
+        assert_int_equal(pki_verify_token(test_pki, token.data, &claims, NULL), 0);
+        assert_string_equal(claims.data, "{\"sub\":\"x\"}");
         char kept = token.data[i];
         token.data[i] = kept == 'A' ? 'B' : 'A';
-        assert_int_equal(pki_verify_token(test_pki, token.data, &claims, NULL), ERR_UNAUTHORIZED);
+        for (int again = 0; again < 2; again++)
+            assert_int_equal(pki_verify_token(test_pki, token.data, &claims, NULL), ERR_UNAUTHORIZED);
         token.data[i] = kept;
     }
     for (size_t n = 0; n < token.len; n++) {
