@@ -387,6 +387,8 @@ int consensus_step(struct consensus *c, const struct consensus_event *event, str
         pending_refuse(c);
     }
     int departed = depart(c, event->type == CONSENSUS_TICK, err);
+    if (!c->alone && !c->flight && !chain_is_active(c)) /* no round follows in which to announce the head */
+        sync_have_rest(c);
     if (!event->more && !pending_count(c->pending))
         answer_block_drop(c);
     out->wake_us = wake_at(c);

@@ -229,9 +229,6 @@ void receive_status(struct consensus *c, uint32_t from, const struct message *me
     if (c->alone || !c->tree)
         return;
     int order = status_compare(c, message);
-    /* If the head was final as it arrived, no round followed in which to announce it. */
-    if (order < 0 && c->nodes[from].told_height != c->head.height)
-        have_send(c, from);
     if (order < 0)
         votes_send(c, from, true);
     else if (order > 0 && c->nodes[from].status_round != c->round) {

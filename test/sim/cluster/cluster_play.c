@@ -258,10 +258,25 @@ static void all_up(struct cluster_world *w)
             cluster_node_start(w, &w->nodes[i]);
 }
 
+/* Nothing repairs later what an idle node believes of the others. */
+static void heads_check(struct cluster_world *w, const struct cluster_node *node)
+{
+    mem_auto struct consensus_validator *all = mem_calloc(w->o.nodes, sizeof(*all));
+    size_t count = node->program->validators(node->core, all, w->o.nodes);
+    uint64_t height = node->program->final_height(node->core);
+    for (size_t i = 0; i < count && i < w->o.nodes && !w->failed; i++)
+        if (all[i].live && all[i].head_height != height)
+            cluster_fail(w, "idle node %u has block %ju, and believes that %s has block %ju", node->id,
+                         (uintmax_t)height, all[i].name, (uintmax_t)all[i].head_height);
+}
+
 /* Nobody says, writes or waits for anything. */
 static void idle_check(struct cluster_world *w)
 {
     cluster_run(w, w->o.slowness * 4000000);
+    for (const struct cluster_node *node = w->nodes; node < w->nodes + w->o.nodes; node++)
+        if (node->up && cluster_node_is_validator(node))
+            heads_check(w, node);
     uint64_t messages = w->stats.messages, events = w->event_order, writes = 0, writes_now = 0;
     for (uint32_t i = 0; i < w->o.nodes; i++)
         writes += w->nodes[i].writes + w->nodes[i].ticks;
