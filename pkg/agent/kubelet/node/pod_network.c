@@ -251,6 +251,12 @@ static int claim_once(struct claim *claim, char out[POD_NETWORK_MAX], struct err
     return write_network(claim, out, err);
 }
 
+/* Another write came first, or this one was not confirmed. Each attempt begins by reading what is there. */
+static bool is_worth_repeating(int rc)
+{
+    return rc == ERR_CONFLICT || rc == ERR_EXISTS || rc == ERR_NOT_FOUND || rc == ERR_UNAVAILABLE;
+}
+
 int pod_network_claim(char out[POD_NETWORK_MAX], struct client *client, const char *node_name,
                       const char *cluster_cidr, const struct registration *registration, struct err *err)
 {
@@ -262,7 +268,7 @@ int pod_network_claim(char out[POD_NETWORK_MAX], struct client *client, const ch
         rc = claim_once(&claim, out, err);
         json_decref(claim.node);
         claim.node = NULL;
-        if (rc != ERR_CONFLICT && rc != ERR_EXISTS && rc != ERR_NOT_FOUND)
+        if (!is_worth_repeating(rc))
             break;
     }
     return rc ? err_wrap(err, "allocate a pod CIDR for node %s", node_name) : 0;

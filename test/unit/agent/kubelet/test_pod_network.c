@@ -128,7 +128,41 @@ static void test_no_network_is_left(void **state)
                          ERR_INVALID);
 }
 
+static int writes_until_unconfirmed;
+static bool takes_effect;
+
+static int request_unconfirmed(struct client *client, const struct client_request *request, json_t **out,
+                               struct err *err)
+{
+    if (request->verb == CLIENT_GET || request->verb == CLIENT_LIST || writes_until_unconfirmed--)
+        return fake_request(client, request, out, err);
+    json_auto_t *ignored = NULL;
+    if (takes_effect)
+        fake_request(client, request, &ignored, err);
+    return err_set(err, ERR_UNAVAILABLE, "no quorum has confirmed the transaction");
+}
+
+/* A claim creates the Node, creates the Lease, and updates the Node. */
+static void test_an_unconfirmed_write_is_repeated(void **state)
+{
+    for (int i = 0; i < 3 * 2; i++) {
+        open_api(state);
+        const struct client_ops *plain = api->base.ops;
+        struct client_ops ops = *plain;
+        ops.request = request_unconfirmed;
+        api->base.ops = &ops;
+        writes_until_unconfirmed = i / 2;
+        takes_effect = i % 2;
+        claims("a", "10.42.0.0/16", "10.42.0.0/24");
+        assert_true(writes_until_unconfirmed < 0);
+        api->base.ops = plain;
+        claims("b", "10.42.0.0/16", "10.42.1.0/24");
+        close_api(state);
+    }
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_an_unconfirmed_write_is_repeated),
     cmocka_unit_test_setup_teardown(test_each_has_its_own, open_api, close_api),
     cmocka_unit_test_setup_teardown(test_older_nodes_keep_theirs, open_api, close_api),
     cmocka_unit_test_setup_teardown(test_what_is_left_over_is_taken, open_api, close_api),
