@@ -1,8 +1,8 @@
 """numbered_writes.py HOST:PORT append|create NAME: writes the numbers from 1 until the file NAME.stop exists.
 
 "append" adds each to a list of the ServiceAccount NAME with a JSON patch, and "create" makes a ConfigMap with a generated
-name for it. Neither is idempotent, and no request is repeated. Each write prints a line; the first failure ends the run.
-The files ca.pem and admin.pem have the credentials.
+name for it. Neither is idempotent, and a request is repeated only after 429, as client-go does. Each write prints a line;
+the first failure ends the run. The files ca.pem and admin.pem have the credentials.
 """
 
 import http.client
@@ -33,13 +33,16 @@ def write(number: int) -> None:
     send("PATCH", f"serviceaccounts/{name}", "application/json-patch+json", [{"op": "add", **place}])
 
 
-def attempt(number: int) -> str:
+def attempt(number: int, retries: int = 10) -> str:
     try:
         write(number)
         response = connection.getresponse()
         body = response.read()
     except (OSError, http.client.HTTPException) as error:
         return f"failed: {error!r}"
+    if response.status == 429 and retries:
+        time.sleep(int(response.getheader("Retry-After")))
+        return attempt(number, retries - 1)
     if response.status not in (200, 201):
         return f"failed: {response.status} {body.decode().strip()}"
     return "ok warned" if "has no quorum" in response.getheader("Warning", "") else "ok"

@@ -9,6 +9,7 @@
 #include "ledger_cluster.h"
 
 #include "merge/replayer_internal.h"
+#include "watch/await.h"
 
 enum { WINNER = 0, THIRD = 1, LOSER = 2, NODES = 3 };
 
@@ -579,17 +580,16 @@ static void test_no_state_between_is_shown(void **state)
     assert_true(cluster_wait(cluster_agrees, cluster, NULL));
     json_auto_t *between = config_if_shown();
     assert_true(!between || version(between) == last->rv);
-    /* Who writes is not kept waiting, and finds what he wrote. */
-    struct api_response *own = patch(LOSER, "{'own':'1'}");
-    json_auto_t *written = config_at(LOSER);
-    assert_int_equal(version(written), own->rv);
+    /* Nor does the response to a write show it. */
+    awaits_set_patience(api[LOSER].server->awaits, 0);
+    api[LOSER].extra.content_type = "application/merge-patch+json";
+    api_do(&api[LOSER], 429, API_PATCH, "configmaps", "default", "c", "{\"data\":{\"own\":\"1\"}}");
     go_on();
-    assert_true(cluster_wait(shows_newer, cluster, &own->rv));
+    assert_true(cluster_wait(shows_newer, cluster, &last->rv));
     json_auto_t *config = config_at(LOSER);
     assert_string_equal(json_str_or_empty(config, "data", "a"), "3");
     api_response_free(first);
     api_response_free(last);
-    api_response_free(own);
 }
 
 static void test_no_watch_begins_with_an_older_state(void **state)
@@ -607,6 +607,12 @@ static void test_a_write_that_changes_nothing_names_no_older_version(void **stat
     (void)state;
     uint64_t seen = lose_later_change();
     heal_and_rest();
+    /* The replay has dropped the change, and the object is not rewritten yet. */
+    uint64_t number = 0;
+    for (struct tx *tx; !blockstore_orphan_next(api[LOSER].ledger->store, number, &number, &tx, NULL);) {
+        assert_int_equal(ledger_orphan_done(api[LOSER].ledger, number, NULL), 0);
+        tx_free(tx);
+    }
     struct api_response *answer = patch(LOSER, "{'a':'w'}");
     assert_true(answer->rv > seen);
     api_response_free(answer);

@@ -52,17 +52,6 @@ static void test_a_configuration_that_is_away_is_deleted(void **state)
     expect_after_switch(200, request_of(API_DELETE, "validatingwebhookconfigurations", "", "w", NULL));
 }
 
-static void test_a_configuration_that_is_mended_counts_at_once(void **state)
-{
-    (void)state;
-    make_webhook();
-    switch_cut(t);
-    merge("validatingwebhookconfigurations", "", "w", "{\"metadata\":{\"labels\":{\"a\":\"b\"}}}");
-    undo();
-    merge("validatingwebhookconfigurations", "", "w", "{\"webhooks\":null}");
-    expect(201, new_pod("default"));
-}
-
 static void test_the_parameter_of_a_policy(void **state)
 {
     (void)state;
@@ -130,7 +119,6 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_webhook),
     TEST(test_a_webhook_for_an_exec),
     TEST(test_a_configuration_that_is_away_is_deleted),
-    TEST(test_a_configuration_that_is_mended_counts_at_once),
     TEST(test_the_parameter_of_a_policy),
     TEST(test_an_older_schema_prunes_nothing),
 };

@@ -74,7 +74,6 @@ static void test_other_writes_go_on(void **state)
     make("configmaps", "default", "{" NAMED("c") "}");
     switch_cut(t);
     make_limit_range();
-    merge("configmaps", "default", "c", "{\"data\":{\"a\":\"1\"}}");
     undo();
     expect(201, new_pod("kube-public"));
     make("configmaps", "default", "{" NAMED("d") "}");

@@ -1,5 +1,5 @@
 # A person's writes through a healthy server all succeed, and each is applied exactly once: while another server is killed,
-# and while that server is cut off from the two others. They have the warning only in the partition.
+# and while that server is cut off from the two others, also when it then becomes the majority. They have the warning only without a quorum.
 #
 # Tier: full
 # Areas: consensus, api
@@ -84,4 +84,23 @@ await_writes warned
 writers_stop
 nk 1 create configmap partition-end
 net_heal
+check_applied_once
+
+# It then adopts the block that it had staged when the link broke, and replays what it has written since.
+echo "the others lose their power, and the server becomes the majority by a taint"
+program() { nk "$1" --as robot --as-group katena:programs --as-group system:masters "${@:2}"; }
+writers_start taint
+net_cut 1 "2 3"
+await_writes warned
+for i in 2 3; do net_end "$i" KILL; done
+net_follow_advice 1 program 1 create configmap taint-lock
+wait_for 60 program 1 create configmap taint-lock
+await_writes warned
+writers_stop
+nk 1 create configmap taint-end
+net_heal
+for i in 2 3; do
+    net_node_start "$i"
+    wait_for 90 program "$i" get configmap taint-lock
+done
 check_applied_once

@@ -35,20 +35,12 @@ void call_snapshot_end(struct api_call *call)
     call->parent = NULL;
 }
 
-static bool is_own(const struct api_call *call, const struct schema_kind *kind, const char *namespace,
-                   const char *name)
-{
-    return kind == call->kind && !strcmp(name, call->name ? call->name : call->request->name) &&
-           (!kind->namespaced || !strcmp(namespace, call->request->namespace));
-}
-
 int call_find(struct api_call *call, const struct schema_kind *kind, const char *namespace, const char *name,
               struct state_object *out)
 {
     struct resource_key key = {kind->group, kind->plural, kind->namespaced ? namespace : "", name};
     int rc = ledger_store_ops(call->server->ledger)->get(call_snapshot(call), &key, out, &call->err);
-    if (call->guards.count && !is_own(call, kind, namespace, name))
-        guards_note(call, &key);
+    guards_note(call, &key);
     return rc;
 }
 

@@ -1,7 +1,8 @@
 /*
- * Request dependencies ("guards"): the other objects that decide a request's outcome. These are the binding
- * and role that allow it, the definition of its kind, and all that admission reads. A reorg may have rolled
- * back changes of them that clients have seen, and that wait for replay (docs/internals/requests.md).
+ * Request dependencies ("guards"): the objects that decide a request's outcome. These are the one that it
+ * writes, the binding and role that allow it, the definition of its kind, and all that admission reads. A
+ * reorg may have rolled back changes of them that clients have seen, and that wait for replay
+ * (docs/internals/requests.md).
  *
  * Code that reads such an object records it here. If it waits for replay (is "displaced"), the request fails
  * at its next call_check_left, and api_handle makes it wait for that object (watch/await.h).
