@@ -669,6 +669,7 @@ void pace_note_status(struct consensus *c, const struct message *status);
  */
 bool pace_is_stalled(const struct consensus *c);
 bool pace_quorum_is_live(const struct consensus *c);
+/* Those that are connected, and can store blocks. */
 uint32_t pace_live_voters(const struct consensus *c);
 void pace_round_began(struct consensus *c);
 /* After how many rounds to repeat oneself: the further the votes are behind the clock, the more. */

@@ -28,7 +28,7 @@ bool lag_is_catching_up(const struct consensus *c, const struct node *n)
 static bool is_returning(const struct consensus *c, uint32_t node)
 {
     const struct node *n = &c->nodes[node];
-    return n->up && !n->indirect && !n->caught_up && n->final_height <= c->final_height;
+    return n->up && !n->indirect && !n->traits.stuck && !n->caught_up && n->final_height <= c->final_height;
 }
 
 bool consensus_is_returning(const struct consensus *c, const uint8_t key[TX_KEY_SIZE])

@@ -76,7 +76,7 @@ uint32_t pace_live_voters(const struct consensus *c)
     uint32_t live = 0;
     const struct member_set *set = c->sets[c->head_set];
     for (const struct member *m = set->members; m < set->members + set->count; m++)
-        live += node_votes(c, m->place) && node_is_live(c, m->place);
+        live += node_votes(c, m->place) && node_is_live(c, m->place) && !c->nodes[m->place].traits.stuck;
     return live;
 }
 

@@ -2,6 +2,7 @@
 #include "unit.h"
 
 #include "cluster_fixture.h"
+#include "consensus/seats.h"
 
 #define SECOND_US INT64_C(1000000)
 #define STEP_US 100
@@ -230,6 +231,32 @@ static void test_a_majority_by_the_witness_adopts_what_it_has_voted_for(void **s
     }
 }
 
+/* Nothing waits for its votes, as if it were dead. */
+static void test_a_voter_whose_disk_is_full_counts_for_no_quorum(void **state)
+{
+    (void)state;
+    cluster_begin_current(c, 2);
+    c->nodes[1].full = true;
+    consensus_set_stuck(c->nodes[0].core, c->nodes[1].public_key, true);
+    size_t refused = submit(0, "early", true);
+    cluster_run(c, SECOND_US / 10);
+    assert_int_equal(c->codes[refused], ERR_UNAVAILABLE);
+
+    set_majority(0, true);
+    size_t token = submit(0, "later", true);
+    cluster_run(c, SECOND_US / 10);
+    assert_int_equal(c->codes[token], 0);
+
+    c->nodes[1].full = false;
+    cluster_run(c, 5 * SECOND_US);
+    consensus_set_stuck(c->nodes[0].core, c->nodes[1].public_key, false);
+    set_majority(0, false);
+    token = submit(1, "last", true);
+    cluster_run(c, 5 * SECOND_US);
+    assert_int_equal(c->codes[token], 0);
+    assert_true(shows(1, "later"));
+}
+
 static void test_an_idle_cluster_is_silent_afterwards(void **state)
 {
     (void)state;
@@ -253,6 +280,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_teardown(test_a_producer_that_fails_to_apply_its_block_tries_again, teardown),
     cmocka_unit_test_teardown(test_a_minority_refuses_programs_and_serves_people, teardown),
     cmocka_unit_test_teardown(test_a_majority_by_the_witness_adopts_what_it_has_voted_for, teardown),
+    cmocka_unit_test_teardown(test_a_voter_whose_disk_is_full_counts_for_no_quorum, teardown),
     cmocka_unit_test_teardown(test_an_idle_cluster_is_silent_afterwards, teardown),
 };
 UNIT_MAIN(tests)
