@@ -191,6 +191,8 @@ static void submission_begin(struct ledger *ledger, struct work *work)
 static void receive_message(struct ledger *ledger, struct work *work, struct consensus_event *event)
 {
     bool tells_head = work->message->type == MESSAGE_STATUS || work->message->type == MESSAGE_END;
+    if (work->message->type == MESSAGE_LACK)
+        ledger_diverged_ask(ledger, work->peer);
     ledger_note_lack(ledger, work->message);
     event->type = CONSENSUS_MESSAGE;
     event->message = work->message;
@@ -201,6 +203,21 @@ static void receive_message(struct ledger *ledger, struct work *work, struct con
     free(work->message);
     if (tells_head)
         shortcut_consider(ledger, work->peer);
+}
+
+/* The core sees a peer that has diverged as down. Returns whether the work is of such a peer, and freed. */
+static bool drop_diverged(struct ledger *ledger, struct work *work)
+{
+    if (work->type == WORK_PEER_UP || work->type == WORK_PEER_DOWN)
+        ledger_diverged_forget(ledger, work->peer);
+    if (work->type == WORK_FINAL && ledger_diverged_compare(ledger, work->peer, &work->final))
+        work->type = WORK_PEER_DOWN;
+    if (work->type != WORK_MESSAGE || !ledger_peer_has_diverged(ledger, work->peer))
+        return false;
+    message_free(work->message);
+    free(work->message);
+    free(work);
+    return true;
 }
 
 static void do_work(struct ledger *ledger, struct work *work)
@@ -255,6 +272,8 @@ static void do_work(struct ledger *ledger, struct work *work)
     case WORK_ADVICE:
         shortcut_receive_advice(ledger, work->peer, &work->advice);
         buf_free(&work->advice);
+        break;
+    case WORK_FINAL: /* see drop_diverged */
         break;
     case WORK_MESSAGE:
         receive_message(ledger, work, &event);
@@ -356,7 +375,8 @@ static int64_t run_round(struct ledger *ledger, struct work *list)
     while (list) {
         struct work *work = list;
         list = work->next;
-        do_work(ledger, work);
+        if (!drop_diverged(ledger, work))
+            do_work(ledger, work);
     }
     bool recovered = ledger_recovery_end(ledger);
     if (ledger_stall_end(ledger, begun_us) || recovered)

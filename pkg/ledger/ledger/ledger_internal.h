@@ -15,6 +15,7 @@
  *   ledger_registry.c  the validators' objects
  *   ledger_history.c   watch history
  *   ledger_behind.c    whether this node can still catch up with its peers
+ *   ledger_diverged.c  peers whose final blocks conflict with those of this node
  *   ledger_stuck.c     a node whose disk accepts no blocks, or stalls
  *   ledger_merging.c   what merges are about to change, on this node and on peers
  *   read_barrier.c     requests that wait for the writes which other servers have acknowledged
@@ -37,6 +38,7 @@
 #include "ledger/shortcut_internal.h"
 #include "ledger/tx_memory.h"
 #include "ledger/vdf_worker.h"
+#include "ledger/sync_frame.h"
 #include "ledger/versions.h"
 #include "validator/registry.h"
 #include "validator/rotation.h"
@@ -57,6 +59,7 @@ enum work_type {
     WORK_METERED,
     WORK_UNMETERED,
     WORK_ADVICE,
+    WORK_FINAL,
     WORK_MESSAGE,
     WORK_EVALUATED,
     WORK_TICK,
@@ -81,6 +84,7 @@ struct work {
     struct message *message;
     size_t bytes; /* of the message */
     struct buf advice;
+    struct sync_final final;
     uint8_t *proof;
     void (*call)(struct ledger *ledger, void *arg);
 };
@@ -217,12 +221,14 @@ struct ledger {
     struct shortcut shortcut;
     int64_t lacked_us; /* monotonic: since when peers lack what follows on lacked_height; 0: they do not */
     uint64_t lacked_height;
-    uint64_t shared_height; /* up to where, above what is final, their chains are the same; 0: not known */
-    uint64_t orphan_newest; /* number */
-    unsigned failing;       /* FAILING_*: the writes that the disk refuses */
-    bool stuck_said;        /* to the peers, as the members were last refreshed */
-    struct buf stuck_peers; /* the keys of those who have said so */
-    bool any_busy;          /* among the members */
+    uint64_t shared_height;    /* up to where, above what is final, their chains are the same; 0: not known */
+    uint64_t orphan_newest;    /* number */
+    unsigned failing;          /* FAILING_*: the writes that the disk refuses */
+    bool stuck_said;           /* to the peers, as the members were last refreshed */
+    struct buf stuck_peers;    /* the keys of those who have said so */
+    bool any_busy;             /* among the members */
+    struct buf diverged_peers; /* the keys of the connected ones with another history */
+    atomic_bool has_diverged_peers;
 
     /* Held by the core's thread while the marks or what the hold knows change, and by others who read it. */
     pthread_mutex_t told_lock;
@@ -415,6 +421,7 @@ void ledger_leave_behind(struct ledger *ledger);
 /* ledger_peers.c */
 void ledger_peer_stuck(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], bool stuck);
 void ledger_peer_merging(struct ledger *ledger);
+void ledger_peer_final(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], const struct sync_final *final);
 void ledger_peer_advice(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], const void *bytes, size_t len);
 
 /* ledger_merging.c */
@@ -433,6 +440,15 @@ void ledger_merging_relayed(struct ledger *ledger, const struct block *block, co
 void ledger_merging_connected(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE]);
 /* If the peer is, *until_us (monotonic) is lowered to when that expires. */
 bool ledger_merging_is_busy(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], int64_t *until_us);
+
+/* ledger_diverged.c; the caller has the core. Starts a comparison with a peer. */
+void ledger_diverged_ask(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE]);
+/* Returns whether the peer's final block has just shown that it has diverged. */
+bool ledger_diverged_compare(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE],
+                             const struct sync_final *theirs);
+bool ledger_peer_has_diverged(const struct ledger *ledger, const uint8_t key[TX_KEY_SIZE]);
+/* Its connection has ended. */
+void ledger_diverged_forget(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE]);
 
 /* ledger_stuck.c; any thread. Tells the peers if a write has stalled. */
 void ledger_stall_check(struct ledger *ledger);
@@ -454,6 +470,8 @@ bool ledger_counts_as_live(const struct ledger *ledger, const struct consensus_v
 
 /* ledger_members.c; the caller has the core. */
 void ledger_members_refresh(struct ledger *ledger);
+/* For messages; valid until the next refresh. */
+const char *ledger_member_name(const struct ledger *ledger, const uint8_t key[TX_KEY_SIZE]);
 /* Notes which members are busy. Returns when to ask again, on the monotonic clock. */
 int64_t ledger_members_check_busy(struct ledger *ledger);
 void ledger_members_free(struct ledger *ledger);

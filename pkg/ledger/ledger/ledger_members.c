@@ -24,11 +24,20 @@ static void members_free(struct member *members, size_t count)
     free(members);
 }
 
+const char *ledger_member_name(const struct ledger *ledger, const uint8_t key[TX_KEY_SIZE])
+{
+    for (size_t i = 0; i < ledger->member_count; i++)
+        if (ledger->members[i].name && !memcmp(ledger->members[i].key, key, TX_KEY_SIZE))
+            return ledger->members[i].name;
+    return "a peer";
+}
+
 void ledger_members_free(struct ledger *ledger)
 {
     members_free(ledger->members, ledger->member_count);
     free(ledger->program);
     buf_free(&ledger->stuck_peers);
+    buf_free(&ledger->diverged_peers);
 }
 
 static struct member *member_find(struct member *members, size_t count, const uint8_t *key)

@@ -98,6 +98,16 @@ void ledger_peer_advice(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], c
     ledger_enqueue(ledger, work);
 }
 
+void ledger_peer_final(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], const struct sync_final *final)
+{
+    if (has_too_much(ledger))
+        return;
+    struct work *work = peer_work(WORK_FINAL, key);
+    work->final = *final;
+    work->bytes = sizeof(*work);
+    ledger_enqueue(ledger, work);
+}
+
 static bool batch_known(void *arg, const struct tx_batch *batch)
 {
     return known_signed_has(arg, batch);

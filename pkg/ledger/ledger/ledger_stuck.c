@@ -139,14 +139,6 @@ static char *find_stuck(const struct ledger *ledger, const uint8_t *key)
     return NULL;
 }
 
-static const char *name_of(const struct ledger *ledger, const uint8_t *key)
-{
-    for (size_t i = 0; i < ledger->member_count; i++)
-        if (ledger->members[i].name && !memcmp(ledger->members[i].key, key, TX_KEY_SIZE))
-            return ledger->members[i].name;
-    return "a peer";
-}
-
 void ledger_stuck_note(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], bool stuck)
 {
     struct buf *keys = &ledger->stuck_peers;
@@ -159,7 +151,7 @@ void ledger_stuck_note(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], bo
     if (stuck) {
         log_warn("ledger",
                  "the disk of %s is full, failing or stalled: the node counts as down until it has caught up",
-                 name_of(ledger, key));
+                 ledger_member_name(ledger, key));
         buf_append(keys, key, TX_KEY_SIZE);
     } else {
         keys->len -= TX_KEY_SIZE;

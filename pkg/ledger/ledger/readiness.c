@@ -89,7 +89,8 @@ void ledger_note_divergence(struct ledger *ledger, const char *description)
 char *ledger_divergence(struct ledger *ledger)
 {
     pthread_rwlock_rdlock(&ledger->members_lock);
-    bool lasts = ledger->outdated || clock_mono_us() < ledger->divergence_until_us;
+    bool lasts =
+        ledger->outdated || ledger->has_diverged_peers || clock_mono_us() < ledger->divergence_until_us;
     char *description = lasts ? mem_strdup(ledger->divergence) : NULL;
     pthread_rwlock_unlock(&ledger->members_lock);
     return description;

@@ -34,8 +34,8 @@ void ledger_set_outdated(struct ledger *ledger, bool outdated);
 bool ledger_is_outdated(struct ledger *ledger);
 
 /* For an alert: sentences about a server of another cluster with the same origin, which has just made
- * contact. The second returns the latest for some minutes, and while this server is outdated. It is the
- * caller's; NULL: there is none. */
+ * contact. The second returns the latest for some minutes, and while this server is outdated or a peer has
+ * diverged. It is the caller's; NULL: there is none. */
 void ledger_note_divergence(struct ledger *ledger, const char *description);
 char *ledger_divergence(struct ledger *ledger);
 

@@ -21,6 +21,7 @@
  *   u8 12 GET_HEAD  u64 question (consensus/read_index.h)
  *   u8 13 HEAD      that question | u64 height | hash 32 | u8 1 while the sender merges, else 0
  *   u8 14           a report of the sender's clock, which never reaches the ledger (node/node_clock.c)
+ *   u8 15 FINAL     u64 height | u64 time_us | hash 32: a final block of the sender (ledger_diverged.c)
  *
  * The server is ledger_peer_sync. This is the client, which runs while there is no ledger. It asks every peer
  * for its manifest, takes the highest, and requests chunks round-robin from the peers that have the same one,

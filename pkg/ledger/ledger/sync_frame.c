@@ -37,6 +37,20 @@ static void get_head(struct wire_reader *in, struct read_head *head)
     in->bad |= flags > 1;
 }
 
+static void put_final(struct buf *out, const struct sync_final *final)
+{
+    wire_put_u64(out, final->height);
+    wire_put_u64(out, (uint64_t) final->time_us);
+    buf_append(out, final->hash, HASH_SIZE);
+}
+
+static void get_final(struct wire_reader *in, struct sync_final *final)
+{
+    final->height = wire_get_u64(in);
+    final->time_us = (int64_t)wire_get_u64(in);
+    wire_get_copy(in, final->hash, HASH_SIZE);
+}
+
 void sync_frame_encode(struct buf *out, const struct sync_frame *frame)
 {
     wire_put_u8(out, (uint8_t)frame->type);
@@ -53,6 +67,8 @@ void sync_frame_encode(struct buf *out, const struct sync_frame *frame)
         wire_put_u64(out, (uint64_t)frame->question);
     if (frame->type == SYNC_HEAD)
         put_head(out, &frame->head);
+    if (frame->type == SYNC_FINAL)
+        put_final(out, &frame->final);
     if (has_bytes(frame->type) && frame->len)
         buf_append(out, frame->bytes, frame->len);
 }
@@ -61,7 +77,7 @@ bool sync_frame_decode(struct sync_frame *out, const void *bytes, size_t len)
 {
     struct wire_reader in = wire_reader(bytes, len);
     *out = (struct sync_frame){.type = wire_get_u8(&in)};
-    if (out->type < SYNC_GET_MANIFEST || out->type > SYNC_HEAD)
+    if ((out->type < SYNC_GET_MANIFEST || out->type > SYNC_HEAD) && out->type != SYNC_FINAL)
         return false;
     if (has_id(out->type))
         wire_get_copy(&in, out->id, HASH_SIZE);
@@ -76,6 +92,8 @@ bool sync_frame_decode(struct sync_frame *out, const void *bytes, size_t len)
         out->question = (int64_t)wire_get_u64(&in);
     if (out->type == SYNC_HEAD)
         get_head(&in, &out->head);
+    if (out->type == SYNC_FINAL)
+        get_final(&in, &out->final);
     if (has_bytes(out->type)) {
         out->len = wire_left(&in);
         out->bytes = wire_get_raw(&in, out->len);

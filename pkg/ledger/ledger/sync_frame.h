@@ -24,10 +24,17 @@ enum sync_frame_type {
     SYNC_ADVICE = 11,
     SYNC_GET_HEAD = 12,
     SYNC_HEAD = 13,
+    SYNC_FINAL = 15,
 };
 
 #define SYNC_HOLD_US INT64_C(30000000) /* how long a HOLD lasts */
 #define SYNC_IDS_BYTES_MAX (8u << 20)  /* in a COMPARE or an ADVICE */
+
+struct sync_final {
+    uint64_t height;
+    int64_t time_us;
+    uint8_t hash[HASH_SIZE];
+};
 
 struct sync_frame {
     enum sync_frame_type type;
@@ -39,6 +46,7 @@ struct sync_frame {
     int64_t max_time_us;
     int64_t question; /* of a GET_HEAD or a HEAD */
     struct read_head head;
+    struct sync_final final;
 };
 
 void sync_frame_encode(struct buf *out, const struct sync_frame *frame);

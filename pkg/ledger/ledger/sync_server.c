@@ -303,6 +303,8 @@ void ledger_peer_sync(struct ledger *ledger, const uint8_t key[TX_KEY_SIZE], con
         ledger_merging_receive(ledger, key, request.frame.bytes, request.frame.len);
     if (request.frame.type == SYNC_GET_HEAD || request.frame.type == SYNC_HEAD)
         read_barriers_receive(ledger, key, &request.frame);
+    if (request.frame.type == SYNC_FINAL)
+        ledger_peer_final(ledger, key, &request.frame.final);
     if (request.frame.type == SYNC_ADVICE)
         ledger_peer_advice(ledger, key, bytes, len);
     if (request.frame.type != SYNC_GET_MANIFEST && request.frame.type != SYNC_GET_CHUNK &&
