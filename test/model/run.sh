@@ -38,6 +38,17 @@ check staged 0
 check staged_no_adoption 1 -DNO_ADOPTION
 check staged_not_shared 1 -DNOT_SHARED
 
+model=$(dirname "$model")/contact.pml
+check contact 0
+check contact_early_ack 1 -DEARLY_ACK
+check contact_local_read 1 -DLOCAL_READ
+check contact_show_staged 1 -DSHOW_STAGED
+
+model=$(dirname "$model")/boot_order.pml
+check boot_order 0
+check boot_order_no_record 1 -DNO_RECORD
+check boot_order_forget_at_contact 1 -DFORGET_AT_CONTACT
+
 model=$(dirname "$model")/short_fork.pml
 check short_fork 0
 check short_fork_no_wait 1 -DNO_WAIT
