@@ -57,14 +57,14 @@ static void describe(struct uplink_socket *out, int fd)
         out->round_trip_us = tcp.tcpi_rtt;
 }
 
-static int upgrade(struct link *link, const char *address, bool needs_majority, struct err *err)
+static int upgrade(struct link *link, const char *address, const char *query, struct err *err)
 {
     buf_auto struct buf request = BUF_INIT, body = BUF_INIT;
     int status = 0;
     buf_printf(&request,
                "GET " AGENT_CONNECT_PATH
                "%s HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: " AGENT_PROTOCOL "\r\n\r\n",
-               needs_majority ? "?majority=true" : "", address);
+               query, address);
     int rc = link_ask(link, &request, &status, err);
     if (rc || status == 101)
         return rc;
@@ -74,7 +74,7 @@ static int upgrade(struct link *link, const char *address, bool needs_majority, 
                    status, json_str_or_empty(refusal, "message"));
 }
 
-int agent_dial(const struct agent_credentials *credentials, const char *url, bool needs_majority,
+int agent_dial(const struct agent_credentials *credentials, const char *url, const char *query,
                const atomic_bool *stop, struct uplink_socket *out, struct err *err)
 {
     mem_auto char *address = address_of(url);
@@ -92,7 +92,7 @@ int agent_dial(const struct agent_credentials *credentials, const char *url, boo
         return strncmp(err->message, "dial ", strlen("dial ")) ? ERR_UNAUTHORIZED : rc;
     describe(out, link_fd(link));
     setsockopt(link_fd(link), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){MUX_SEND_BUFFER}, sizeof(int));
-    rc = upgrade(link, address, needs_majority, err) ?: link_detach(&link, &out->fd, err);
+    rc = upgrade(link, address, query, err) ?: link_detach(&link, &out->fd, err);
     link_free(link);
     return rc;
 }

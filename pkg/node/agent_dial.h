@@ -6,7 +6,7 @@
 #include "uplink/uplink.h"
 
 /* As the dial of uplink_options. ERR_UNAUTHORIZED: one side does not accept the other's certificate. */
-int agent_dial(const struct agent_credentials *credentials, const char *url, bool needs_majority,
+int agent_dial(const struct agent_credentials *credentials, const char *url, const char *query,
                const atomic_bool *stop, struct uplink_socket *out, struct err *err);
 
 #endif

@@ -156,7 +156,7 @@ static void follow_ca(struct node *node, const char *ca_pem)
     node_agent_end(node, NODE_AGAIN);
 }
 
-static int dial(void *arg, const char *url, bool needs_majority, const atomic_bool *stop,
+static int dial(void *arg, const char *url, const char *query, const atomic_bool *stop,
                 struct uplink_socket *out, struct err *err)
 {
     const struct node *node = arg;
@@ -164,7 +164,7 @@ static int dial(void *arg, const char *url, bool needs_majority, const atomic_bo
     if (agent_credentials_load(&credentials, node->data_dir, err))
         return err->code;
     follow_ca(arg, credentials.ca);
-    int rc = *url ? agent_dial(&credentials, url, needs_majority, stop, out, err)
+    int rc = *url ? agent_dial(&credentials, url, query, stop, out, err)
                   : err_set(err, ERR_INVALID, "no server is known: set --server");
     agent_credentials_free(&credentials);
     if (rc == ERR_UNAUTHORIZED && !atomic_exchange(&node->agent->rejected, true))

@@ -65,8 +65,10 @@ void uplink__hang_up(struct uplink *u)
 {
     if (u->connection)
         mux_close(u->connection->mux);
-    if (u->mux)
+    if (u->mux) {
         cache_hasten_saves(u);
+        u->offline_us = clock_mono_us();
+    }
     u->connection = NULL;
     u->mux = NULL;
     u->majority_us = 0;
@@ -244,7 +246,10 @@ static void try_next(struct uplink *u, bool online)
         u->round = uplink_urls(u);
     }
     const char *url = json_or_empty_(json_array_get(u->round, 0));
-    int rc = u->o.dial(u->o.arg, url, online, &u->dialer.stopping, &socket, &err);
+    pthread_mutex_lock(&u->lock);
+    mem_auto char *query = uplink_plan_query(u->state, online, clock_mono_us() - u->offline_us);
+    pthread_mutex_unlock(&u->lock);
+    int rc = u->o.dial(u->o.arg, url, query, &u->dialer.stopping, &socket, &err);
     pthread_mutex_lock(&u->lock);
     if (rc)
         report_failure(u, url, err.message);

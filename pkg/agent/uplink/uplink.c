@@ -203,6 +203,7 @@ struct uplink *uplink_start(const struct uplink_options *options)
                          .members_lock = PTHREAD_MUTEX_INITIALIZER,
                          .lock = PTHREAD_MUTEX_INITIALIZER,
                          .changed = PTHREAD_COND_INITIALIZER,
+                         .offline_us = clock_mono_us(),
                          .errors = json_object(),
                          .unreported = json_object(),
                          .deliveries_end = &u->deliveries};

@@ -29,8 +29,8 @@ struct uplink_options {
     const char *servers;     /* URLs with commas; may be NULL */
     const uint8_t *key;      /* encrypts the cache */
     void *arg;
-    /* needs_majority: a server in a minority is to refuse. It gives up when *stop becomes true. */
-    int (*dial)(void *arg, const char *url, bool needs_majority, const atomic_bool *stop,
+    /* query: of the request, with its "?", or empty. It gives up when *stop becomes true. */
+    int (*dial)(void *arg, const char *url, const char *query, const atomic_bool *stop,
                 struct uplink_socket *out, struct err *err);
     void (*serve)(void *arg, const json_t *request, int fd); /* as in mux/mux.h */
     void (*packet)(void *arg, const char *node, const void *bytes, size_t len);

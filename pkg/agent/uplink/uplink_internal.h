@@ -56,7 +56,8 @@ struct uplink {
     bool starts_over,
         timed_out;       /* for the dialer: the situation has changed; how the last connection ended */
     int64_t online_us;   /* since when it is */
-    int64_t return_us;   /* the same, or when its server has last reached another one again */
+    int64_t offline_us;  /* since when it is not */
+    int64_t return_us;   /* as online_us, or when its server has last reached another one again */
     int64_t majority_us; /* when the majority last had it as reachable, by this connection; 0: not known */
     int64_t recheck_us;  /* when to ask the server which feeds it still allows; 0: never */
     json_t *state;       /* replaced, never changed */

@@ -38,6 +38,15 @@ json_t *uplink_plan_round(const char *configured, const json_t *state, bool sile
     return round;
 }
 
+/* A restored cluster has another chain. The agent follows it only if its own servers seem to be gone. */
+char *uplink_plan_query(const json_t *state, bool online, int64_t offline_for_us)
+{
+    const char *chain = online || offline_for_us < UPLINK_CHAIN_PATIENCE_US ? json_str(state, "chain") : NULL;
+    if (!chain)
+        return mem_strdup(online ? "?majority=true" : "");
+    return mem_printf("?chain=%s%s", chain, online ? "&majority=true" : "");
+}
+
 int64_t uplink_plan_save_interval_us(size_t bytes)
 {
     return (int64_t)MIN(MAX(bytes / SAVE_BYTES_PER_S, SAVE_MIN_S), SAVE_MAX_S) * 1000000;

@@ -11,6 +11,11 @@
  * silent. */
 json_t *uplink_plan_round(const char *configured, const json_t *state, bool silent, uint32_t random);
 
+/* The query that makes a server refuse the agent unless it is a better one, the caller's: one of the majority
+ * while the agent is online, and one of the same chain until it has been offline for some time. */
+#define UPLINK_CHAIN_PATIENCE_US INT64_C(30000000)
+char *uplink_plan_query(const json_t *state, bool online, int64_t offline_for_us);
+
 /* How long a part of the cache of this size waits between two saves that are not urgent. */
 int64_t uplink_plan_save_interval_us(size_t bytes);
 /* Whether a change of a pod decides what runs after a reboot. Either may be NULL. */

@@ -5,6 +5,7 @@
 #include "agents/agents_internal.h"
 
 #include "base/clock.h"
+#include "base/hex.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/agent_node.h"
@@ -123,8 +124,10 @@ static json_t *describe_cluster(const struct agents *a)
     for (size_t i = 0; i < MIN(count, REGISTRY_MAX); i++)
         json_object_set_new(live, all[i].name, json_boolean(all[i].live || all[i].self));
     mem_auto char *ranges = pod_ranges_load(server->ledger, server->cluster_cidr);
-    return json_pack("{ss si ss ss ss ss so so so* so*}", "server", server->node_name, "level",
-                     (int)ledger_level(server->ledger), "podRanges", ranges, "clusterCIDR",
+    char chain[2 * TX_ID_SIZE + 1];
+    hex_encode(chain, ledger_chain_id(server->ledger), TX_ID_SIZE);
+    return json_pack("{ss ss si ss ss ss ss so so so* so*}", "server", server->node_name, "chain", chain,
+                     "level", (int)ledger_level(server->ledger), "podRanges", ranges, "clusterCIDR",
                      server->cluster_cidr, "serviceCIDR", server->service_cidr, "clusterDomain",
                      server->cluster_domain, "live", live, "urls", a->options.server_urls(a->options.arg),
                      "pins", a->options.pins(a->options.arg), "wireguard",

@@ -2,6 +2,7 @@
 #include "http/proxy/http_agent.h"
 
 #include "agents/agents.h"
+#include "base/hex.h"
 #include "base/mem.h"
 #include "codec/json.h"
 #include "context/agent_identity.h"
@@ -17,6 +18,14 @@
 
 #define REPLY_S 60
 
+static bool wants_other_chain(struct http_request *request)
+{
+    const char *wanted = http_argument(request, "chain");
+    char own[2 * TX_ID_SIZE + 1];
+    hex_encode(own, ledger_chain_id(request->http->server->ledger), TX_ID_SIZE);
+    return wanted && strcmp(wanted, own) != 0;
+}
+
 static int accept_agent(struct http_request *request, int *fd, struct err *err)
 {
     struct api_server *server = request->http->server;
@@ -31,6 +40,10 @@ static int accept_agent(struct http_request *request, int *fd, struct err *err)
         return err_set(err, ERR_UNAUTHORIZED, "this server does not know agent %s", agent_name(&user));
     if (strcmp(http_header(request, "Upgrade") ?: "", AGENT_PROTOCOL) != 0)
         return err_set(err, ERR_BAD_REQUEST, "an upgrade to " AGENT_PROTOCOL " is required");
+    if (wants_other_chain(request))
+        return err_set(
+            err, ERR_UNAVAILABLE,
+            "this server has another history, as after a restore: the agent first tries its other servers");
     if (api_partition_is_behind(server))
         return err_set(err, ERR_UNAVAILABLE, "this server is catching up with the others");
     api_partition_view(server, NULL, &view);

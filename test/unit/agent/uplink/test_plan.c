@@ -1,6 +1,7 @@
 /* The decisions of an agent's uplink. */
 #include "unit.h"
 
+#include "base/mem.h"
 #include "codec/json.h"
 #include "uplink/uplink_plan.h"
 
@@ -57,7 +58,25 @@ static void endpoints_follow_local_pods(void **state)
     assert_false(json_bool_at(remote, "conditions", "ready"));
 }
 
+static void check_query(const json_t *state, bool online, int64_t offline_for_us, const char *expected)
+{
+    mem_auto char *query = uplink_plan_query(state, online, offline_for_us);
+    assert_string_equal(query, expected);
+}
+
+static void another_chain_is_the_last_resort(void **state)
+{
+    (void)state;
+    json_auto_t *known = json_pack("{ss}", "chain", "ab");
+    check_query(known, false, UPLINK_CHAIN_PATIENCE_US - 1, "?chain=ab");
+    check_query(known, false, UPLINK_CHAIN_PATIENCE_US, "");
+    check_query(known, true, 2 * UPLINK_CHAIN_PATIENCE_US, "?chain=ab&majority=true");
+    check_query(NULL, false, 0, "");
+    check_query(NULL, true, 0, "?majority=true");
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(another_chain_is_the_last_resort),
     cmocka_unit_test(the_last_server_comes_first_unless_it_is_silent),
     cmocka_unit_test(only_what_decides_a_reboot_is_saved_at_once),
     cmocka_unit_test(endpoints_follow_local_pods),

@@ -17,10 +17,10 @@
 static struct mux *server;
 static sem_t online;
 
-static int dial(void *fd, const char *url, bool needs_majority, const atomic_bool *stop,
+static int dial(void *fd, const char *url, const char *query, const atomic_bool *stop,
                 struct uplink_socket *out, struct err *err)
 {
-    (void)url, (void)needs_majority, (void)stop;
+    (void)url, (void)query, (void)stop;
     out->fd = *(int *)fd;
     *(int *)fd = -1;
     return out->fd < 0 ? err_set(err, ERR_UNAVAILABLE, "the server is gone") : 0;
