@@ -7,12 +7,14 @@
 #include "base/thread_pool.h"
 #include "base/worker.h"
 #include "cluster/ca_rotation.h"
+#include "cluster/key_rotation.h"
 #include "context/cluster_keys.h"
 #include "node/node_internal.h"
 #include "pki/rotation.h"
 #include "validator/rotation.h"
 #include "volume/volume.h"
 
+#include <stddef.h>
 #include <sys/eventfd.h>
 #include <sys/param.h>
 
@@ -20,10 +22,14 @@
 #define WAIT_MIN_US INT64_C(50000)
 #define WAIT_MAX_US SECOND_US
 #define RETRY_MAX_US (30 * SECOND_US)
-#define OVERLAP_CHECK_S 60 /* the wall clock may be set meanwhile */
+#define FETCH_MAX_US (300 * SECOND_US) /* an object may be unreadable for good */
+#define OVERLAP_CHECK_S 60             /* the wall clock may be set meanwhile */
 
 struct node_keys {
     struct task task; /* first */
+    struct task fetch;
+    _Atomic int64_t fetch_us; /* monotonic: the earliest time for the next one */
+    int64_t fetch_pause_us;
     struct node *node;
     struct pool *pool;
     atomic_bool stopping;
@@ -96,6 +102,34 @@ static int64_t run(struct task *task)
                                  : clock_mono_us() + MIN(change_s - now_s, OVERLAP_CHECK_S) * SECOND_US;
 }
 
+/* The node's components have seen Secrets as unreadable, and read them again after a restart. */
+static int64_t fetch(struct task *task)
+{
+    struct node_keys *k = (struct node_keys *)((char *)task - offsetof(struct node_keys, fetch));
+    struct err err;
+    bool added;
+    if (k->restart || k->stopping)
+        return POOL_NEVER;
+    if (clock_mono_us() < k->fetch_us)
+        return k->fetch_us;
+    int rc = key_rotation_fetch(k->node->api, &added, &err);
+    if (added) {
+        log_info("keys", "restarting with encryption keys that this node had missed");
+        return restart(k);
+    }
+    k->fetch_pause_us = worker_backoff(k->fetch_pause_us, WAIT_MAX_US, FETCH_MAX_US);
+    k->fetch_us = clock_mono_us() + k->fetch_pause_us;
+    if (rc && !k->stopping)
+        log_warn("keys", "%s", err.message);
+    return rc && rc != ERR_METHOD ? k->fetch_us : POOL_NEVER;
+}
+
+static void on_missing_key(void *arg)
+{
+    struct node_keys *k = arg;
+    pool_schedule(k->pool, &k->fetch, k->fetch_us);
+}
+
 static void on_block(void *arg, uint64_t height, uint64_t head_rv, const struct state_change *changes,
                      size_t count)
 {
@@ -117,6 +151,8 @@ void node_keys_start(struct node *node)
     k->pool = pool_new(&(struct pool_options){.thread = {.name = "key-rotation"}, .threads_max = 1});
     volume_tokens_set_generation(pki_generation(node->pki));
     task_init(&k->task, run, NULL);
+    task_init(&k->fetch, fetch, NULL);
+    key_rotation_on_missing(node->api, on_missing_key, k);
     ledger_subscribe(node->ledger, on_block, k);
     cluster_keys_auto struct cluster_keys state;
     cluster_keys_load(&state, node->ledger);
@@ -127,6 +163,7 @@ void node_keys_start(struct node *node)
 void node_keys_stop(struct node *node)
 {
     node->keys->stopping = true;
+    key_rotation_on_missing(node->api, NULL, NULL);
     api_server_end_waits(node->api);
     pool_stop(node->keys->pool);
 }

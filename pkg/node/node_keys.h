@@ -1,6 +1,7 @@
 /*
  * A node's part in a rotation of the cluster's keys (cluster/ca_rotation.h): it takes the steps that are its
- * own, stages new keys, and restarts to install them. No thread runs without a rotation or an overlap.
+ * own, stages new keys, and restarts to install them. It also fetches encryption keys that the node has
+ * missed (cluster/key_rotation.h). No thread runs without such work.
  *
  * All for the node's main thread.
  */

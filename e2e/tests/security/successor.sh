@@ -39,7 +39,13 @@ wait_equal 60 4711 pin 3 old
 check_equal "$(mk 3 get nodes -l place=barn -o name)" node/member-3
 
 echo "the first key alone opens it no more"
-member_end 3 TERM
+for i in 3 2 1; do member_end "$i" TERM; done
+later_keys() { jq -S . "$(member_dir "$1")/pki/seal-later.json"; }
 rm "$(member_dir 3)/pki/seal-later.json"
 member_start 3
 check_contains "$(mk 3 get secret old -o json 2>&1)" "cannot be decrypted with this node's key"
+
+echo "a server that has missed the rotation gets the key from the others"
+for i in 1 2; do member_start "$i"; done
+wait_equal 90 4711 pin 3 old
+check_equal "$(later_keys 3)" "$(later_keys 1)"

@@ -17,6 +17,7 @@
 #include "context/feature_level.h"
 
 #define SERVICE "sealing-key"
+#define RESEND_SERVICE "sealing-keys-again"
 #define PATIENCE_S 30
 #define ANNOTATION "katena.io/sealed-at" /* a write that changes nothing would not be one */
 
@@ -43,12 +44,63 @@ static int on_key(void *arg, const json_t *question, struct sink answer, struct 
     return rc;
 }
 
+static int tell(struct api_server *server, const char *name, json_t *members, const char *key, bool use,
+                struct err *err)
+{
+    json_auto_t *question = json_pack("{ss sb sO}", "key", key, "use", use, "members", members);
+    return peer_rpc_ask_json(server->neighbours, name, SERVICE, question, PATIENCE_S, NULL, err);
+}
+
+/* The keys go to the member of that name, as in a rotation, and never to whoever has asked. */
+static int on_resend(void *arg, const json_t *question, struct sink answer, struct err *err)
+{
+    struct api_server *server = arg;
+    const char *name = json_str_or_empty(question, "member");
+    json_auto_t *nodes = nodes_list(server), *members = key_rotation_members(json_at(nodes, "items"));
+    json_auto_t *later = encryption_keys_later(server->seal_keys);
+    const json_t *key;
+    size_t i;
+    (void)answer;
+    if (!json_object_get(members, name))
+        return err_set(err, ERR_FORBIDDEN, "%.63s is no member of this cluster", name);
+    json_array_foreach(json_at(later, "keys"), i, key)
+    {
+        if (tell(server, name, members, json_or_empty_(key), json_equal(key, json_at(later, "inUse")), err))
+            return err->code;
+    }
+    return 0;
+}
+
+void key_rotation_on_missing(struct api_server *server, void (*fn)(void *arg), void *arg)
+{
+    encryption_keys_on_missing(server->seal_keys, fn, arg);
+}
+
+int key_rotation_fetch(struct api_server *server, bool *added, struct err *err)
+{
+    json_auto_t *nodes = nodes_list(server), *question = json_pack("{ss}", "member", server->node_name);
+    size_t count = encryption_keys_count(server->seal_keys), i;
+    const json_t *node;
+    int rc = 0;
+    json_array_foreach(json_at(nodes, "items"), i, node)
+    {
+        const char *name = json_str_or_empty(node, "name");
+        if (json_bool_at(node, "self") || !json_bool_at(node, "live"))
+            continue;
+        if (peer_rpc_ask_json(server->neighbours, name, RESEND_SERVICE, question, PATIENCE_S, NULL, err))
+            rc = err_wrap(err, "%s has not sent its encryption keys", name);
+    }
+    *added = encryption_keys_count(server->seal_keys) > count;
+    return rc;
+}
+
 int key_rotation_start(struct api_server *server, struct err *err)
 {
     int rc = encryption_keys_open(&server->seal_keys, server->data_dir, pki_seal_key(server->pki), err);
     if (rc)
         return rc;
     peer_rpc_serve(server->neighbours, SERVICE, on_key, server);
+    peer_rpc_serve(server->neighbours, RESEND_SERVICE, on_resend, server);
     locked_rotation_start(server);
     return 0;
 }
@@ -56,6 +108,7 @@ int key_rotation_start(struct api_server *server, struct err *err)
 void key_rotation_stop(struct api_server *server)
 {
     if (server->seal_keys) {
+        peer_rpc_withdraw(server->neighbours, RESEND_SERVICE);
         peer_rpc_withdraw(server->neighbours, SERVICE);
         locked_rotation_stop(server);
     }
@@ -81,12 +134,11 @@ static int check_cluster(struct api_server *server, const json_t *nodes, struct 
 
 static int tell_all(struct api_server *server, json_t *members, const char *key, bool use, struct err *err)
 {
-    json_auto_t *question = json_pack("{ss sb sO}", "key", key, "use", use, "members", members);
     const char *name;
     json_t *value;
     json_object_foreach(members, name, value)
     {
-        if (peer_rpc_ask_json(server->neighbours, name, SERVICE, question, PATIENCE_S, NULL, err))
+        if (tell(server, name, members, key, use, err))
             return err_wrap(err, "%s has not stored the key", name);
     }
     return 0;

@@ -16,6 +16,13 @@ void key_rotation_stop(struct api_server *server); /* also without a start */
 /* Blocks until all is done. ERR_CONFLICT: a node is away, or an upgrade is not finished. */
 int key_rotation_run(struct api_server *server, struct err *err);
 
+/* As encryption_keys_on_missing. */
+void key_rotation_on_missing(struct api_server *server, void (*fn)(void *arg), void *arg);
+/* For a server that has missed a rotation, as one on an old disk image. Asks the live members for their keys,
+ * and blocks until each has sent them or failed. *added: there were new ones, even if an error is returned.
+ */
+int key_rotation_fetch(struct api_server *server, bool *added, struct err *err);
+
 /* {NAME: key} for the items of nodes_list, the caller's. */
 json_t *key_rotation_members(const json_t *items);
 /* Writes an unlocked Secret again, with the key in use. Repeating it with the same time changes nothing. */

@@ -13,8 +13,17 @@
 #define FILE_PATH "%s/pki/seal-later.json"
 #define KEYS_MAX ENCRYPTION_KEYS_MAX
 
+/* Apart from the keys, which their readers cannot change. */
+struct missing {
+    pthread_mutex_t lock;
+    bool noted;
+    void (*fn)(void *arg);
+    void *arg;
+};
+
 struct encryption_keys {
     char *data_dir;
+    struct missing *missing;
     pthread_mutex_t lock; /* for later, and for writing what follows */
     json_t *later;
     atomic_size_t count, in_use;
@@ -72,6 +81,7 @@ int encryption_keys_open(struct encryption_keys **out, const char *data_dir,
     k->count = 1;
     memcpy(k->all[0], first, PKI_SEAL_KEY_SIZE);
     pthread_mutex_init(&k->lock, NULL);
+    k->missing = mem_dup(&(struct missing){.lock = PTHREAD_MUTEX_INITIALIZER}, sizeof(*k->missing));
     int rc = data_dir ? load(k, err) : 0;
     if (rc)
         encryption_keys_free(k);
@@ -86,6 +96,7 @@ void encryption_keys_free(struct encryption_keys *k)
     explicit_bzero(k->all, sizeof(k->all));
     pthread_mutex_destroy(&k->lock);
     json_decref(k->later);
+    free(k->missing);
     free(k->data_dir);
     free(k);
 }
@@ -120,6 +131,7 @@ static int take(struct encryption_keys *k, const char *digits, bool use, struct 
     if (at == KEYS_MAX || (at == k->count && at >= ENCRYPTION_KEYS_PLANNED_MAX))
         return err_set(err, ERR_INVALID, "a cluster can have up to %d encryption keys of %d bytes each",
                        ENCRYPTION_KEYS_PLANNED_MAX, PKI_SEAL_KEY_SIZE);
+    use &= at >= k->in_use;
     if (at == k->count)
         json_array_append_new(json_array_ensure(later, "keys"), json_string(digits));
     if (use)
@@ -141,6 +153,25 @@ int encryption_keys_take(struct encryption_keys *k, const char *digits, bool use
     int rc = take(k, digits, use, err);
     pthread_mutex_unlock(&k->lock);
     return rc;
+}
+
+void encryption_keys_note_missing(const struct encryption_keys *k)
+{
+    pthread_mutex_lock(&k->missing->lock);
+    k->missing->noted = true;
+    if (k->missing->fn)
+        k->missing->fn(k->missing->arg);
+    pthread_mutex_unlock(&k->missing->lock);
+}
+
+void encryption_keys_on_missing(struct encryption_keys *k, void (*fn)(void *arg), void *arg)
+{
+    pthread_mutex_lock(&k->missing->lock);
+    k->missing->fn = fn;
+    k->missing->arg = arg;
+    if (fn && k->missing->noted)
+        fn(arg);
+    pthread_mutex_unlock(&k->missing->lock);
 }
 
 void encryption_keys_remember(struct encryption_keys *k, const json_t *later)

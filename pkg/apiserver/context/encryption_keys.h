@@ -25,8 +25,14 @@ const uint8_t *encryption_keys_in_use(const struct encryption_keys *keys);
 size_t encryption_keys_count(const struct encryption_keys *keys);
 const uint8_t *encryption_keys_at(const struct encryption_keys *keys, size_t index); /* the oldest first */
 
-/* Adds one unless it is there, and perhaps seals with it from now on. It is on the disk before that. */
+/* Adds one unless it is there, and perhaps seals with it from now on, unless a later one is in use. It is on
+ * the disk before that. */
 int encryption_keys_take(struct encryption_keys *keys, const char *digits, bool use, struct err *err);
+
+/* No key has decrypted an object, so this node may have missed a rotation. */
+void encryption_keys_note_missing(const struct encryption_keys *keys);
+/* fn is called at each such note, and at once if there has been one. It must not block. NULL ends that. */
+void encryption_keys_on_missing(struct encryption_keys *keys, void (*fn)(void *arg), void *arg);
 
 /* Adds those of another node's file, only for decryption and only in memory. */
 void encryption_keys_remember(struct encryption_keys *keys, const json_t *later);

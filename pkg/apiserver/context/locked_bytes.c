@@ -65,6 +65,7 @@ int locked_decrypt(const struct encryption_keys *keys, const struct state_object
         buf_append(out, text.data, text.len);
         return 0;
     }
+    encryption_keys_note_missing(keys);
     return err_set(err, ERR_CORRUPT, "encrypted object %s cannot be decrypted with this node's key",
                    state->key.name);
 }

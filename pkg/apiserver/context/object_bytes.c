@@ -297,9 +297,10 @@ static int unseal(const struct encryption_keys *keys, const struct state_object 
     for (size_t i = encryption_keys_count(keys); i-- > 0;)
         if (object_decrypt(state, encryption_keys_at(keys, i), out))
             return 0;
+    encryption_keys_note_missing(keys);
     return err_set(err, ERR_CORRUPT,
                    "encrypted object %s cannot be decrypted with this node's key; if other servers can, copy "
-                   "pki/seal.key from one",
+                   "pki/seal.key and any pki/seal-later.json from one",
                    state->key.name);
 }
 
