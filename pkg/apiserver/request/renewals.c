@@ -395,6 +395,11 @@ void renewals_start(struct api_server *server)
     server->renewals = r;
     server->renewed = &r->shared;
     ledger_subscribe(server->ledger, on_block, r);
+}
+
+void renewals_recover(struct api_server *server)
+{
+    struct api_renewals *r = server->renewals;
     pthread_mutex_lock(&r->shared.lock);
     read_open(r);
     pthread_mutex_unlock(&r->shared.lock);

@@ -14,7 +14,9 @@
 
 /* After dispatcher_start, so that the hub knows a block before a renewal follows it. */
 void renewals_start(struct api_server *server);
-/* Waits, for a few seconds at most, until what was open at the start is written anew. */
+/* Begins to rewrite what was open at the start. After consistency_start, so that those writes are staged. */
+void renewals_recover(struct api_server *server);
+/* Waits for that, for a few seconds at most. */
 void renewals_await_sure(struct api_server *server);
 /* When nothing is submitted any more, before dispatcher_stop. Where an earlier release may follow, what was
  * only told is written first. */

@@ -55,6 +55,7 @@ int api_verbs_start(struct api_server *server, struct err *err)
     }
     if (!rc) {
         consistency_start(server); /* after the bootstrap, since a start must not fail for want of a quorum */
+        renewals_recover(server);
         merges_start(server);
         rc = replayer_start(server, err);
     }
