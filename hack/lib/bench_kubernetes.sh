@@ -276,16 +276,19 @@ bench_objects() {
     at_both -n bench create configmap one --from-literal=v="$(head -c 900 /dev/zero | tr '\0' x)"
 }
 
-# program_rows LABEL OPERATION: the tokens are set.
-program_rows() {
-    local clients both
-    for clients in 1 64; do
-        mapfile -t both < <(rates "$2" $clients)
-        pair "$1, $clients at a time" "${both[@]}"
+# cluster_rows CLIENT: katena_load and kube_load have its credentials.
+cluster_rows() {
+    local verb clients both
+    heading "$1 on three servers, per second" Kubernetes
+    for verb in get create update; do
+        for clients in 1 64; do
+            mapfile -t both < <(rates "katena-$verb" $clients)
+            pair "${verb}s, $clients at a time" "${both[@]}"
+        done
     done
 }
 
-# A service account on three servers, and on one kube-apiserver with three members of etcd. Both sides are new clusters.
+# The administrator and a service account on three servers, and on one kube-apiserver with three members of etcd. Both sides are new clusters.
 kubernetes_programs() {
     local katena_token kube_token
     stop_kube
@@ -301,13 +304,12 @@ kubernetes_programs() {
     kube_token=$("$KUBECTL" "${kube_options[@]}" -n bench create token program)
     # shellcheck disable=SC2317 # in the place of those that the rates call
     (
+        katena_load() { BENCH_HOST=$(cluster_host 1) BENCH_PORT=$katena_port "$load" "$@"; }
+        cluster_rows "the administrator"
         export BENCH_CERT='' BENCH_KEY=''
         katena_load() { BENCH_HOST=$(cluster_host 1) BENCH_PORT=$katena_port BENCH_TOKEN=$katena_token "$load" "$@"; }
         kube_load() { BENCH_PORT=$kube_port BENCH_TOKEN=$kube_token "$load" "$@"; }
-        heading "a service account on three servers, per second" Kubernetes
-        program_rows "consistent gets" katena-get
-        program_rows "creates" katena-create
-        program_rows "updates" katena-update
+        cluster_rows "a service account"
     )
     stop_kube
     cluster_end

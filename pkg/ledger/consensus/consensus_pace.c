@@ -289,12 +289,14 @@ static uint64_t round_of_others(const struct consensus *c, const struct fork_blo
     return count > liars ? rounds[count - 1 - liars] : 0;
 }
 
-/* One from an earlier source is awaited too. If each newly justified checkpoint caused another vote while the
- * last one is open, the votes would go on for ever, and none would link consecutive rounds. */
-static bool last_vote_may_succeed(const struct consensus *c)
+/* Whether the last vote is from an earlier source, and may still justify a later checkpoint, of whatever
+ * block. If each newly justified checkpoint caused another vote meanwhile, two series of links would overtake
+ * each other for ever, and none would link consecutive rounds. */
+static bool awaits_earlier_vote(const struct consensus *c)
 {
-    if (c->voter.source.round == finality_justified(c->finality)->round)
-        return true;
+    uint64_t justified = finality_justified(c->finality)->round;
+    if (c->voter.source.round == justified || c->voter.target.round <= justified)
+        return false;
     struct standing s = standing_of(c, c->voter.target.round);
     return may_succeed(c, c->voter.target.round, s.awaited + s.liars);
 }
@@ -305,9 +307,9 @@ static void vote_staged(struct consensus *c, const struct fork_block *block, uin
     const struct checkpoint *justified = finality_justified(c->finality);
     uint64_t round =
         later(later(round_fine(block->time_us), justified->round + 1), round_of_others(c, block));
-    bool has_voted = c->voter.target.round >= round &&
-                     !memcmp(c->voter.target.block, block->hash, HASH_SIZE) && last_vote_may_succeed(c);
-    if (!has_voted)
+    bool has_voted = c->voter.source.round == justified->round && c->voter.target.round >= round &&
+                     !memcmp(c->voter.target.block, block->hash, HASH_SIZE);
+    if (!has_voted && !awaits_earlier_vote(c))
         vote_for(c, block, later(round, first));
 }
 

@@ -85,6 +85,24 @@ static void test_a_staged_block_amid_the_votes_for_its_parent(void **state)
     }
 }
 
+/* Producers that stand in make rival blocks, of which two are justified in turn. */
+static void test_rivals_are_decided_on_slow_disks(void **state)
+{
+    (void)state;
+    cluster_begin_current(c, 5);
+    for (uint32_t i = 0; i < c->count; i++)
+        c->nodes[i].slow_us = SECOND_US / 2;
+    size_t first = c->token_count;
+    for (uint32_t i = 0; i < 40; i++) {
+        mem_auto char *name = mem_printf("n%u", i);
+        submit(i % c->count, name, true);
+        cluster_run(c, 213000);
+    }
+    cluster_run(c, 20 * SECOND_US);
+    for (size_t token = first; token < c->token_count; token++)
+        assert_int_equal(c->codes[token], 0);
+}
+
 static void test_one_of_two_rivals_succeeds(void **state)
 {
     (void)state;
@@ -274,6 +292,7 @@ static void test_an_idle_cluster_is_silent_afterwards(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test_teardown(test_finality_takes_round_trips, teardown),
     cmocka_unit_test_teardown(test_a_staged_block_amid_the_votes_for_its_parent, teardown),
+    cmocka_unit_test_teardown(test_rivals_are_decided_on_slow_disks, teardown),
     cmocka_unit_test_teardown(test_one_of_two_rivals_succeeds, teardown),
     cmocka_unit_test_teardown(test_what_is_shown_survives_a_partition, teardown),
     cmocka_unit_test_teardown(test_what_is_shown_survives_a_crash, teardown),
