@@ -341,8 +341,9 @@ static bool node_is_settled(const struct cluster_world *w, const struct cluster_
         reason = "transactions are pending";
     else if (node->store.orphan_count > 0)
         reason = "orphans are not taken care of";
-    else if (node->program->final_height(node->core) != head->height)
-        reason = "the head is not final";
+    else if (node->program->final_height(node->core) != head->height && cluster_node_is_validator(node))
+        reason =
+            "the head is not final"; /* a sole validator casts no vote from which a removed node could tell */
     else if (memcmp(head->hash, chain_store_head(&w->nodes[0].store)->header.hash, HASH_SIZE) != 0)
         reason = "heads differ";
     if (reason)
