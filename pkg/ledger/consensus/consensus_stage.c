@@ -117,6 +117,22 @@ bool stage_is_waived(const struct consensus *c)
     return c->majority && pace_live_voters(c) < consensus_quorum(c) + consensus_returning_voters(c);
 }
 
+static bool has_lost_member(const struct member_set *set)
+{
+    for (size_t i = 0; i < set->count; i++)
+        if (set->members[i].phase == REGISTRY_LOST)
+            return true;
+    return false;
+}
+
+/* Whether a forced removal has given a quorum to a branch beside the justified block. The voters may be
+ * locked on that block, so they can finalize nothing without it, and it has no quorum of its own. */
+static bool is_stranded(const struct consensus *c, const struct fork_node *justified)
+{
+    return fork_node_is_withheld(justified) && fork_node_block(justified)->tag != c->head_set &&
+           !fork_node_leads_to(tree_head(c), justified) && has_lost_member(c->sets[c->head_set]);
+}
+
 /* ---- coming and going ---- */
 
 static void drop(struct consensus *c, size_t i)
@@ -277,6 +293,8 @@ int stage_act(struct consensus *c, struct err *err)
         return 0;
     sift(c);
     expire(c);
+    if (c->tree && is_stranded(c, justified_node(c))) /* replay repeats the removal after it */
+        tree_release(c, fork_node_block(justified_node(c))->hash);
     const struct fork_node *candidate = stage_candidate(c), *held = stage_held_until(c) ? candidate : NULL;
     if (c->stage.prepared && !keeps_prepared(c, held))
         unprepare(c);

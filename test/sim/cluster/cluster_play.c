@@ -270,9 +270,19 @@ static void heads_check(struct cluster_world *w, const struct cluster_node *node
                          (uintmax_t)height, all[i].name, (uintmax_t)all[i].head_height);
 }
 
+/* A removed node ends. Here most go on, but one that will never see its head final would never be idle. */
+static void end_removed(struct cluster_world *w)
+{
+    for (struct cluster_node *node = w->nodes; node < w->nodes + w->o.nodes; node++)
+        if (node->up && !cluster_node_is_validator(node) &&
+            node->program->final_height(node->core) != chain_store_head(&node->store)->header.height)
+            cluster_crash(w, node, -1);
+}
+
 /* Nobody says, writes or waits for anything. */
 static void idle_check(struct cluster_world *w)
 {
+    end_removed(w);
     cluster_run(w, w->o.slowness * 4000000);
     for (const struct cluster_node *node = w->nodes; node < w->nodes + w->o.nodes; node++)
         if (node->up && cluster_node_is_validator(node))
@@ -285,7 +295,9 @@ static void idle_check(struct cluster_world *w)
     cluster_run(w, IDLE_US);
     for (uint32_t i = 0; i < w->o.nodes; i++)
         writes_now += w->nodes[i].writes + w->nodes[i].ticks;
-    bool dials = w->o.lost; /* the simulated network calls the one that has ended */
+    bool dials = false; /* the simulated network calls those that have ended */
+    for (uint32_t i = 0; i < w->o.nodes; i++)
+        dials |= !w->nodes[i].up;
     if (w->stats.messages != messages || writes_now != writes || (w->event_order != events && !dials))
         cluster_fail(w, "an idle network is not silent: %ju messages, %ju writes and ticks in %d s",
                      (uintmax_t)(w->stats.messages - messages), (uintmax_t)(writes_now - writes),

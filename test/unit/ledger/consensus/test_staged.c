@@ -249,6 +249,41 @@ static void test_a_majority_by_the_witness_adopts_what_it_has_voted_for(void **s
     }
 }
 
+static void declare_lost(uint32_t index)
+{
+    struct registry_validator before, after;
+    if (!cluster_lookup(c, 0, index, &before) || before.phase != REGISTRY_ACTING)
+        return;
+    after = before;
+    after.phase = REGISTRY_LOST;
+    struct tx *tx = registry_put_tx(&after, &before);
+    cluster_sign(c, 0, tx);
+    cluster_submit(c, 0, tx);
+}
+
+/* The other of two dies at each step of a write. The second declaration stands for the replay of the first.
+ */
+static void test_a_forced_removal_completes_after_any_step(void **state)
+{
+    (void)state;
+    for (int64_t step = 0; step < 12; step++) {
+        struct registry_validator left;
+        cluster_begin_current(c, 2);
+        submit(0, "staged", true);
+        cluster_run(c, step * CLUSTER_DISK_US);
+        bool was_shown = shows(1, "staged");
+        crash(1);
+        cluster_run(c, 5 * SECOND_US);
+        for (int i = 0; i < 2; i++) {
+            declare_lost(1);
+            cluster_run(c, 5 * SECOND_US);
+        }
+        assert_false(cluster_lookup(c, 0, 1, &left));
+        assert_true(!was_shown || shows(0, "staged"));
+        cluster_end(c);
+    }
+}
+
 /* Nothing waits for its votes, as if it were dead. */
 static void test_a_voter_whose_disk_is_full_counts_for_no_quorum(void **state)
 {
@@ -299,6 +334,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_teardown(test_a_producer_that_fails_to_apply_its_block_tries_again, teardown),
     cmocka_unit_test_teardown(test_a_minority_refuses_programs_and_serves_people, teardown),
     cmocka_unit_test_teardown(test_a_majority_by_the_witness_adopts_what_it_has_voted_for, teardown),
+    cmocka_unit_test(test_a_forced_removal_completes_after_any_step),
     cmocka_unit_test_teardown(test_a_voter_whose_disk_is_full_counts_for_no_quorum, teardown),
     cmocka_unit_test_teardown(test_an_idle_cluster_is_silent_afterwards, teardown),
 };
