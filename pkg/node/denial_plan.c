@@ -38,8 +38,14 @@ enum denial_verdict node_denial_judge(const struct node_standing *standing, cons
     if (strncmp(reason, NOT_MEMBER, strlen(NOT_MEMBER)) != 0)
         return DENIAL_SAYS_NOTHING;
     int details = sscanf(reason + strlen(NOT_MEMBER), DETAILS, &height, &removal_us);
-    if (details == HAS_TIME ? removal_us < standing->final_us : standing->other_dates_removals)
-        return standing->knows_other && standing->admitted ? DENIAL_IS_OUTDATED : DENIAL_SAYS_NOTHING;
-    bool holds = details >= HAS_HEIGHT ? is_far_enough(standing, height) : standing->knows_other;
-    return holds ? DENIAL_SHOWS_REMOVAL : DENIAL_SAYS_NOTHING;
+    bool excludes_removal =
+        details == HAS_TIME ? removal_us < standing->final_us : standing->other_dates_removals;
+    if (!excludes_removal &&
+        (details >= HAS_HEIGHT ? is_far_enough(standing, height) : standing->knows_other))
+        return DENIAL_SHOWS_REMOVAL;
+    if (!standing->admitted)
+        return DENIAL_SAYS_NOTHING;
+    if (standing->knows_other)
+        return excludes_removal ? DENIAL_IS_OUTDATED : DENIAL_SAYS_NOTHING;
+    return details == HAS_TIME ? DENIAL_IS_OF_OTHER_CLUSTER : DENIAL_SAYS_NOTHING;
 }

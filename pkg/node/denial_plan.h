@@ -25,7 +25,8 @@ void node_denial_format(char *out, size_t size, uint64_t final_height, int64_t r
 enum denial_verdict {
     DENIAL_SAYS_NOTHING,
     DENIAL_SHOWS_REMOVAL,
-    DENIAL_IS_OUTDATED, /* the other is a member whose chain lacks this node's admission */
+    DENIAL_IS_OUTDATED,         /* the other is a member whose chain lacks this node's admission */
+    DENIAL_IS_OF_OTHER_CLUSTER, /* each has removed the other, as two halves can by force */
 };
 enum denial_verdict node_denial_judge(const struct node_standing *standing, const char *reason);
 

@@ -18,6 +18,10 @@
 
 #define CATCHING_UP "this node is catching up, and may not know all members yet"
 #define OBJECTION "its data is from before the admission of " /* and the name of the sender */
+#define MUTUAL_REMOVAL                                                                                       \
+    "A former member has removed this server, and goes on as another cluster, as after `node remove "        \
+    "--force` on both sides of a partition. Their changes are never merged. Stop the servers of one of the " \
+    "two, move their data directories away, and join them to the other."
 #define LASTING_US 3000000
 #define DENIAL_LIFE_US 6000000 /* more than two attempts are apart */
 #define DATED_REMOVALS_LEVEL 9
@@ -150,6 +154,8 @@ const char *node_peers_on_denied(void *arg, const uint8_t key[PEER_KEY_SIZE], co
         hear_objection(p, reason + strlen(OBJECTION));
     if (verdict == DENIAL_SHOWS_REMOVAL)
         streak_add(p, &p->removals);
+    if (verdict == DENIAL_IS_OF_OTHER_CLUSTER && streak_add(p, &p->outdated_refusals))
+        note_divergence(p, MUTUAL_REMOVAL);
     if (verdict != DENIAL_IS_OUTDATED)
         return NULL;
     if (streak_add(p, &p->outdated_refusals))

@@ -57,12 +57,23 @@ static void a_removal_comes_after_the_final_block(void **state)
     assert_int_equal(judge(&standing, 500, 999), DENIAL_SAYS_NOTHING);
 }
 
+static void two_halves_have_removed_each_other(void **state)
+{
+    (void)state;
+    struct node_standing standing = {30, .admitted = true, .final_us = 1000};
+    assert_int_equal(judge(&standing, 500, 999), DENIAL_IS_OF_OTHER_CLUSTER);
+    assert_int_equal(judge(&standing, 30, 1001), DENIAL_IS_OF_OTHER_CLUSTER);
+    assert_int_equal(judge(&standing, 31, 1001), DENIAL_SHOWS_REMOVAL);
+    assert_int_equal(judge(&standing, 29, 0), DENIAL_SAYS_NOTHING); /* it may have just joined */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_is_further_is_right),
         cmocka_unit_test(who_is_as_far_has_seen_the_admission),
         cmocka_unit_test(a_removal_comes_after_the_final_block),
+        cmocka_unit_test(two_halves_have_removed_each_other),
         cmocka_unit_test(the_first_release_is_believed_as_a_member),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
