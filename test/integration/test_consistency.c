@@ -101,6 +101,64 @@ static void test_writes_are_staged_unless_an_exception_applies(void **state)
     assert_false(stages(0, "default"));
 }
 
+static struct api_response *await_response(struct api_waiting *w)
+{
+    pthread_mutex_lock(&w->lock);
+    while (!w->response)
+        pthread_cond_wait(&w->ready, &w->lock);
+    pthread_mutex_unlock(&w->lock);
+    return w->response;
+}
+
+/* Each server allocates before it has heard of the others. */
+static size_t race_for(const char *name, const char *spec)
+{
+    struct api_waiting waiting[API_NODES];
+    struct api_request requests[API_NODES];
+    size_t created = 0;
+    for (size_t i = 0; i < API_NODES; i++)
+        pthread_mutex_lock(&cluster->nodes[i].delivery_lock);
+    for (size_t i = 0; i < API_NODES; i++) {
+        char *body = mem_printf("{\"metadata\":{\"name\":\"%s%zu\"},\"spec\":%s}", name, i, spec);
+        requests[i] = (struct api_request){.user = api[i].user,
+                                           .verb = API_CREATE,
+                                           .kind = api_kind("services"),
+                                           .subresource = "",
+                                           .namespace = "default",
+                                           .name = "",
+                                           .body = body,
+                                           .body_len = strlen(body),
+                                           .grace_period_s = -1};
+        waiting[i] =
+            (struct api_waiting){.lock = PTHREAD_MUTEX_INITIALIZER, .ready = PTHREAD_COND_INITIALIZER};
+        api_handle(api[i].server, &requests[i], api_waiting_done, &waiting[i]);
+    }
+    for (size_t i = 0; i < API_NODES; i++)
+        pthread_mutex_unlock(&cluster->nodes[i].delivery_lock);
+    for (size_t i = 0; i < API_NODES; i++) {
+        struct api_response *response = await_response(&waiting[i]);
+        if (response->retry) {
+            api_response_free(response);
+            response = api_run(api[i].server, &requests[i]);
+        }
+        assert_true(response->status == 201 || strstr(buf_str(&response->body), "already allocated"));
+        created += response->status == 201;
+        api_response_free(response);
+        free((char *)requests[i].body);
+    }
+    return created;
+}
+
+static void test_servers_never_allocate_one_address_or_port(void **state)
+{
+    (void)state;
+    finish_upgrade();
+    assert_int_equal(race_for("address", "{\"clusterIP\":\"10.43.0.77\",\"ports\":[{\"port\":80}]}"), 1);
+    assert_int_equal(race_for("port", "{\"type\":\"NodePort\",\"ports\":[{\"port\":80,\"nodePort\":30077}]}"),
+                     1);
+    assert_int_equal(race_for("any", "{\"type\":\"NodePort\",\"ports\":[{\"port\":80}]}"), API_NODES);
+}
+
 static bool has_contact(struct cluster *unused, void *contact)
 {
     (void)unused;
@@ -230,6 +288,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_setup_teardown(test_a_write_that_was_sent_is_not_rejected_by_the_side_that_is_cut_off,
                                     set_up, tear_down),
     cmocka_unit_test_setup_teardown(test_writes_are_staged_unless_an_exception_applies, set_up, tear_down),
+    cmocka_unit_test_setup_teardown(test_servers_never_allocate_one_address_or_port, set_up, tear_down),
     cmocka_unit_test_setup_teardown(test_controllers_and_writes_wait_until_the_server_is_cut_off, set_up,
                                     tear_down),
     cmocka_unit_test_setup_teardown(test_strict_shows_nothing_while_a_majority_waits_for_a_returning_server,

@@ -1,7 +1,7 @@
 /*
  * Allocation of cluster IPs and node ports for Services. Allocated values are in the state (index terms
  * "clusterIP" and "nodePort"). Pending allocations are in a table of this process, so that two concurrent
- * creates do not choose the same value.
+ * creates do not choose the same value. Between servers, the chain decides (counters_claim_exclusive).
  */
 #ifndef KATENA_ADMISSION_ALLOCATE_H
 #define KATENA_ADMISSION_ALLOCATE_H

@@ -27,6 +27,11 @@ int counters_claim(struct api_call *call, const json_t *object, bool replayed, s
 int counters_claim_alone(struct api_call *call, const json_t *object, struct kind_terms *terms,
                          struct counter_texts *texts);
 
+/* Claims those of the terms that are kind_rules.exclusive, as far as there is room. The chain then refuses a
+ * value that this call has allocated (allocate.h) if another server was faster. */
+void counters_claim_exclusive(struct api_call *call, bool replayed, struct kind_terms *terms,
+                              struct counter_texts *texts);
+
 /* The name of something that objects of a resource have not enough of for it, borrowed from it; or NULL. */
 const char *counters_lacking(struct api_call *call, const json_t *object, const char *resource);
 

@@ -1,9 +1,10 @@
 /*
- * Uniqueness constraints: values that no two objects of a kind may share (kind_rules.has_alone), as claims of
- * 1 with the limit 1 on a counter that is named after the kind; see counters.h.
+ * Uniqueness constraints: values that no two objects of a kind may share (kind_rules.has_alone and
+ * .exclusive), as claims of 1 with the limit 1; see counters.h.
  */
 #include "admission/counters.h"
 
+#include "admission/allocate.h"
 #include "base/mem.h"
 #include "client/kube.h"
 #include "context/call.h"
@@ -60,4 +61,33 @@ int counters_claim_alone(struct api_call *call, const json_t *object, struct kin
             kind_terms_add(terms, COUNTER_AMOUNT_TERM, texts->values[terms->count]);
     }
     return fresh ? check_free(call, object, things) : 0;
+}
+
+static bool is_reserved(const struct api_call *call, const struct tx_index_term *term)
+{
+    for (const struct api_reserved *r = call->reserved; r; r = r->next)
+        if (!strcmp(r->term, term->name) && !strcmp(r->value, term->value))
+            return true;
+    return false;
+}
+
+/* Each value is a counter of its own, so that the chain need not look at all objects of the kind. */
+void counters_claim_exclusive(struct api_call *call, bool replayed, struct kind_terms *terms,
+                              struct counter_texts *texts)
+{
+    const char *const *exclusive = kind_rules(call->kind)->exclusive;
+    for (size_t i = 0, count = terms->count; exclusive && i < count && terms->count + 2 <= TX_INDEX_TERMS_MAX;
+         i++) {
+        const struct tx_index_term *term = &terms->items[i];
+        struct counter_claim claim = {.amount = 1,
+                                      .limit = !replayed && is_reserved(call, term) ? 1 : COUNTER_NO_LIMIT};
+        char *counter = texts->values[terms->count], *amount = texts->values[terms->count + 1];
+        snprintf(claim.counter, sizeof(claim.counter), "%s:%s", term->name, term->value);
+        snprintf(claim.name, sizeof(claim.name), "%s", term->name);
+        if (!schema_has_text(exclusive, term->name) || !counter_claim_write(amount, &claim))
+            continue;
+        memcpy(counter, claim.counter, sizeof(claim.counter));
+        kind_terms_add(terms, COUNTER_TERM, counter);
+        kind_terms_add(terms, COUNTER_AMOUNT_TERM, amount);
+    }
 }

@@ -1,7 +1,6 @@
 /*
  * Resolves duplicate addresses and ports of Services. The two sides of a partition may allocate the same one
- * to two Services. The chain does not check that, so it is detected here, and the later object gets another
- * one.
+ * to two Services. That is detected here, and the later object gets another one.
  */
 #include "merge/replayer_internal.h"
 

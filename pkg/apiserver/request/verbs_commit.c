@@ -197,10 +197,12 @@ static int add_terms(struct api_call *call, const struct tx *tx, const json_t *o
         kind_terms_add(terms, RENEWED_WITHOUT_TERM, call->renewal.without);
     if (renewed_kind(call->kind))
         election_add_terms(call, terms);
-    int rc = counters_claim(call, object, !sodium_is_zero(tx->original, TX_ID_SIZE), terms, &texts->counters);
+    bool replayed = !sodium_is_zero(tx->original, TX_ID_SIZE);
+    int rc = counters_claim(call, object, replayed, terms, &texts->counters);
     if (lock_has_keys(output->lock, output->lock_len) &&
         !lock_terms_add(call, &call->live_state, terms, &texts->origin))
         return call_forbidden(call, output->key.name, "it has too many ports or owners to be locked");
+    counters_claim_exclusive(call, replayed, terms, &texts->counters);
     output->terms = terms->items;
     output->term_count = terms->count;
     return rc;
