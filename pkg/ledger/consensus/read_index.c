@@ -140,12 +140,17 @@ static void give_up_on_voters(struct read_index *index, const struct read_waiter
     index->recheck_us = READ_INDEX_REPEAT_US;
 }
 
+/* The round trip of a link that is full of blocks says little, and clients have timeouts of their own. */
+static int64_t patient_wait_us(const struct read_index *index)
+{
+    return MIN(READ_INDEX_SEEKING_US + PATIENT_ROUND_TRIPS * index->distance_us, READ_INDEX_WAIT_MAX_US);
+}
+
 static int64_t deadline_us(const struct read_index *index, const struct read_waiter *waiter)
 {
     switch (waiter->demand.mode) {
     case READ_PATIENT:
-        return MIN(waiter->number + READ_INDEX_SEEKING_US + PATIENT_ROUND_TRIPS * index->distance_us,
-                   index->alone_us);
+        return MIN(waiter->number + patient_wait_us(index), index->alone_us);
     case READ_STRICT:
         return waiter->number + READ_INDEX_PATIENCE_US + STRICT_ROUND_TRIPS * index->distance_us;
     default:

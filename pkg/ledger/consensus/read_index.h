@@ -26,8 +26,9 @@
 #include "chain/tx.h"
 
 #define READ_INDEX_PATIENCE_US INT64_C(3000000)
-#define READ_INDEX_SEEKING_US INT64_C(6000000) /* longer than it takes a node to find that it is cut off */
-#define READ_INDEX_REPEAT_US INT64_C(50000)    /* a question, while somebody waits */
+#define READ_INDEX_SEEKING_US INT64_C(6000000)   /* longer than it takes a node to find that it is cut off */
+#define READ_INDEX_WAIT_MAX_US INT64_C(20000000) /* of a patient waiter, however long the round trip is */
+#define READ_INDEX_REPEAT_US INT64_C(50000)      /* a question, while somebody waits */
 #define READ_INDEX_METERED_REPEAT_US INT64_C(1500000) /* the same, if no metered voter has answered it */
 #define READ_INDEX_RECHECK_MAX_US INT64_C(1000000)    /* between questions to voters that are not in sync */
 

@@ -381,6 +381,11 @@ static void test_a_patient_waiter_fails_behind_a_connected_quorum(void **state)
     reads.distance_us = 500 * MS;
     begin_patient();
     assert_true(step_until_passed() > READ_INDEX_SEEKING_US + 16 * reads.distance_us);
+
+    reads.distance_us = 4000 * MS;
+    begin_patient();
+    assert_in_range(step_until_passed(), READ_INDEX_SEEKING_US,
+                    READ_INDEX_WAIT_MAX_US + READ_INDEX_REPEAT_US);
 }
 
 static const struct CMUnitTest tests[] = {
