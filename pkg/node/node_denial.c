@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "blockstore/blockstore.h"
 #include "chain/block.h"
+#include "context/partition_record.h"
 #include "ledger/catch_up.h"
 #include "ledger/readiness.h"
 #include "node/denial_plan.h"
@@ -58,6 +59,23 @@ void node_peers_word_denial(struct node_peers *p)
     else
         node_denial_format(p->reason, sizeof(p->reason), state.final_height, p->options.record->removal_us);
     pthread_mutex_unlock(&p->members_lock);
+}
+
+void node_peers_load_avoided(struct node_peers *p)
+{
+    struct partition_record record;
+    partition_record_load(&record, p->options.data_dir);
+    json_decref(p->avoided);
+    p->avoided = json_incref(record.avoided);
+    partition_record_free(&record);
+}
+
+/* The record loses the name when this node is in the majority again. */
+bool node_peers_avoids(struct node_peers *p, const char *name)
+{
+    if (json_object_get(p->avoided, name))
+        node_peers_load_avoided(p);
+    return json_object_get(p->avoided, name);
 }
 
 /* ---- being refused ---- */

@@ -21,6 +21,7 @@
 #include <string.h>
 #include <time.h>
 
+#define OUT_OF_SERVICE "it is out of service, and has to wait for the servers that ran last"
 #define STILL_JOINING "this node is still joining and knows only some of the others"
 #define HINTS_MAX 8
 #define LONELY_LOOK_US 1000000
@@ -151,19 +152,18 @@ static bool on_allowed(void *arg, const uint8_t key[PEER_KEY_SIZE], const char *
     pthread_rwlock_rdlock(&p->target_lock);
     pthread_mutex_lock(&p->members_lock);
     bool has_chain = p->ledger != NULL;
-    bool allowed = node_peers_find(p, key) != NULL;
-    if (!allowed && has_chain) {
-        /* It may have been admitted a moment ago. */
+    if (!node_peers_find(p, key) && has_chain) /* it may have been admitted a moment ago */
         node_peers_reload(p);
-        allowed = node_peers_find(p, key) != NULL;
-    }
+    const struct registry_validator *member = node_peers_find(p, key);
+    mem_auto char *name = member ? mem_strdup(member->name) : NULL;
     pthread_mutex_unlock(&p->members_lock);
-    if (!allowed)
+    if (!name)
         node_peers_word_denial(p);
     pthread_rwlock_unlock(&p->target_lock);
-    if (!allowed)
-        *reason = has_chain ? p->reason : STILL_JOINING;
-    return allowed;
+    if (name && !node_peers_avoids(p, name))
+        return true;
+    *reason = name ? OUT_OF_SERVICE : has_chain ? p->reason : STILL_JOINING;
+    return false;
 }
 
 /* ---- the peer manager's callbacks ---- */
@@ -728,6 +728,7 @@ int node_peers_start(struct node_peers **out, const struct node_peers_options *o
     pthread_cond_init(&p->wake, &monotonic);
     pthread_condattr_destroy(&monotonic);
     members_from_record(p);
+    node_peers_load_avoided(p);
     int code = start_peers(p, err);
     if (!code) {
         node_clock_attach(options->clock, node_peers_send_sync, p);
@@ -759,6 +760,7 @@ void node_peers_stop(struct node_peers *p)
     node_clock_detach(p->options.clock);
     peers_stop(p->peers);
     buf_free(&p->indirect);
+    json_decref(p->avoided);
     free(p->members);
     for (size_t i = 0; i < p->connected_count; i++)
         forget_said(&p->connected[i]);

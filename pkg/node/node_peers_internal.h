@@ -45,6 +45,8 @@ struct node_peers {
         indirect;     /* the keys of the peers that are live without a connection; changed like `connected` */
     char reason[128]; /* why it refused another one last; the peer manager's thread's */
 
+    json_t *avoided; /* as in struct partition_record, when that was last read; likewise */
+
     pthread_mutex_t members_lock;
     struct registry_validator *members; /* as of the chain; before there is one, of the record */
     size_t member_count;
@@ -82,6 +84,11 @@ const struct registry_validator *node_peers_find(const struct node_peers *p, con
 
 /* Puts into p->reason why a node that is no member is refused; target_lock is held. */
 void node_peers_word_denial(struct node_peers *p);
+
+/* Whether a member has to wait, since this node was shut down while it was out of service (struct
+ * partition_record). The first is called at the start, the second on the peer manager's thread. */
+void node_peers_load_avoided(struct node_peers *p);
+bool node_peers_avoids(struct node_peers *p, const char *name);
 
 /* Before these replace p->members: notes in the record whether one is missing. Locks as for
  * node_peers_reload. */

@@ -53,6 +53,7 @@ struct api_partition {
     int64_t decided_us;
     json_t *acknowledged;    /* see partition_record.h */
     uint64_t missing_height; /* likewise */
+    json_t *avoided;         /* likewise */
     bool resumes;            /* the record's by_witness, as it was read */
     json_t *refused;         /* users' names, as members */
     bool unsaved;
@@ -387,6 +388,7 @@ static void recall(struct api_partition *p)
     p->lenient.minority_since_us = record.witnessed_us;
     p->acknowledged = record.acknowledged;
     p->missing_height = record.missing_height;
+    p->avoided = record.avoided;
     p->resumes = record.by_witness;
 }
 
@@ -433,6 +435,17 @@ static void end(void *arg)
     read_roster(arg, true);
 }
 
+/* The lock is held. */
+static void note_missing(struct api_partition *p)
+{
+    p->missing_height = PARTITION_HEIGHT_UNKNOWN;
+    json_decref(p->avoided);
+    p->avoided = json_object();
+    for (const struct partition_member *m = p->members; m < p->members + p->count; m++)
+        if (m->voting && m->out_of_service && !m->reachable && !p->committee)
+            json_object_set_new(p->avoided, m->name, json_true());
+}
+
 void api_partition_stop(struct api_server *server)
 {
     struct err err;
@@ -443,7 +456,7 @@ void api_partition_stop(struct api_server *server)
     pthread_mutex_lock(&p->lock);
     bool others_go_on = p->strict.reachable > 1 && (p->strict.majority || p->strict.quorum);
     if (others_go_on)
-        p->missing_height = PARTITION_HEIGHT_UNKNOWN;
+        note_missing(p);
     p->unsaved |= p->lenient.majority || others_go_on;
     pthread_mutex_unlock(&p->lock);
     if (api_partition_save(server, &err))
@@ -458,6 +471,7 @@ void api_partition_free(struct api_server *server)
     creations_free(p->creations);
     partition_config_free(&p->config);
     json_decref(p->acknowledged);
+    json_decref(p->avoided);
     json_decref(p->refused);
     free(p->roster.members);
     free(p->members);
@@ -573,6 +587,10 @@ void api_partition_set_missing(struct api_server *server, uint64_t height)
     pthread_mutex_lock(&p->lock);
     p->unsaved |= height != p->missing_height;
     p->missing_height = height;
+    if (!height) {
+        json_decref(p->avoided);
+        p->avoided = NULL;
+    }
     pthread_mutex_unlock(&p->lock);
 }
 
@@ -583,14 +601,14 @@ int api_partition_save(struct api_server *server, struct err *err)
     pthread_mutex_lock(&p->lock);
     if (p->unsaved && p->count > 1) {
         decide(p);
-        record = (struct partition_record){p->strict.heard_us, p->lenient.heard_us,
-                                           json_deep_copy(p->acknowledged), p->missing_height,
-                                           p->lenient.by_witness};
+        record = (struct partition_record){
+            p->strict.heard_us, p->lenient.heard_us,   json_deep_copy(p->acknowledged),
+            p->missing_height,  p->lenient.by_witness, json_deep_copy(p->avoided)};
         p->unsaved = false;
     }
     pthread_mutex_unlock(&p->lock);
     int rc = record.acknowledged ? partition_record_save(&record, server->data_dir, err) : 0;
-    json_decref(record.acknowledged);
+    partition_record_free(&record);
     pthread_mutex_lock(&p->lock);
     p->unsaved |= rc != 0;
     pthread_mutex_unlock(&p->lock);

@@ -47,7 +47,14 @@ bool partition_record_load(struct partition_record *out, const char *data_dir)
                                   .acknowledged = whole ? json_incref(acknowledged) : json_object(),
                                   .missing_height = (uint64_t)json_int_or(0, value, "missingHeight"),
                                   .by_witness = is_of_boot(value, boot) && json_bool_at(value, "byWitness")};
+    out->avoided = json_incref(json_at(value, "avoided"));
     return whole;
+}
+
+void partition_record_free(struct partition_record *record)
+{
+    json_decref(record->acknowledged);
+    json_decref(record->avoided);
 }
 
 int partition_record_save(const struct partition_record *record, const char *data_dir, struct err *err)
@@ -61,6 +68,8 @@ int partition_record_save(const struct partition_record *record, const char *dat
     json_set_int(value, "witnessed", record->witnessed_us);
     json_set_int(value, "missingHeight", (json_int_t)record->missing_height);
     json_object_set_new(value, "byWitness", json_boolean(record->by_witness));
+    if (json_object_size(record->avoided))
+        json_object_set(value, "avoided", record->avoided);
     json_dump_buf(&text, value);
     return file_replace_durably(path, text.data, text.len, err);
 }
