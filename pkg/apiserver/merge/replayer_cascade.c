@@ -1,7 +1,8 @@
 /*
- * Cascading deletion in a merge: a namespace takes its contents along, an owner its dependents. What one side
- * of a partition wrote there while the other side deleted is deleted too, and reported to its writer as lost,
- * like two conflicting changes of one object. Controllers delete it in any case, and know nothing of this.
+ * Cascading deletion in a merge: a namespace or a definition takes its contents along, an owner its
+ * dependents. What one side of a partition wrote there while the other side deleted is deleted too, and
+ * reported to its writer as lost, like two conflicting changes of one object. Controllers delete it in any
+ * case, and know nothing of this.
  *
  *   the deletion was rolled back   reports what others wrote to the chain between the fork and its replay
  *   the write was rolled back      it is dropped at once, instead of being replayed and then deleted
@@ -13,10 +14,13 @@
 #include "chain/block.h"
 #include "client/kube.h"
 #include "context/custom_kinds.h"
+#include "merge/merge_plan.h"
 #include "merge/replayer_draft.h"
+#include "merge/replayer_finalizer.h"
 #include "object/registry.h"
 
 #define VERSIONS_MAX 64 /* of a namespace on an abandoned branch that are read back */
+#define PATHS_MAX 16    /* that a note lists */
 
 static const char lost_namespace[] = "its namespace was deleted";
 static const char lost_owner[] = "its owner was deleted";
@@ -36,7 +40,7 @@ static bool stays_as(struct api_server *server, const struct schema_kind *kind, 
                                json_str_or_empty(reference, "name")};
     json_auto_t *owner = orphan_read_object(server, &key);
     return !strcmp(kube_uid(owner), json_str_or_empty(reference, "uid")) &&
-           !(kube_deleting(owner) && kube_has_finalizer(owner, "foregroundDeletion"));
+           !(kube_deleting(owner) && kube_has_finalizer(owner, FINALIZER_FOREGROUND));
 }
 
 static bool owner_goes(struct api_server *server, const json_t *reference, const char *namespace)
@@ -159,9 +163,60 @@ const char *orphan_goes_along(struct api_server *server, const struct orphan_par
     return part->verb == REPLAY_CREATE && owners_go(server, part->orphan) ? lost_owner : NULL;
 }
 
+/* ---- changes that go with their object ---- */
+
+/* Those of Kubernetes itself do not count, since they are removed within moments. */
+static bool has_foreign_finalizer(const json_t *object)
+{
+    const json_t *finalizers = json_at(object, "metadata", "finalizers");
+    for (size_t i = 0; i < json_array_size(finalizers); i++) {
+        const char *name = json_or_empty_(json_array_get(finalizers, i));
+        if (!strstr(name, "kubernetes.io/") && strcmp(name, FINALIZER_FOREGROUND) != 0 &&
+            strcmp(name, FINALIZER_ORPHAN) != 0)
+            return true;
+    }
+    return false;
+}
+
+static char *held_note(const struct replay_decision *decision, const char *reason)
+{
+    struct buf text = BUF_INIT;
+    buf_printf(&text, "%s; the change%s is kept while finalizers delay the deletion of the object",
+               reason ?: "it was deleted", reason ? "" : " of the other side");
+    for (size_t i = 0; i < decision->loss_count && i < PATHS_MAX; i++)
+        buf_printf(&text, "%s%s", i ? ", " : ": ", decision->losses[i].path);
+    if (decision->loss_count > PATHS_MAX)
+        buf_printf(&text, " and %zu more", decision->loss_count - PATHS_MAX);
+    return buf_steal(&text);
+}
+
+/* A finalizer is never lost in this way, since the deletion waits for it. Until then nothing else is. */
+void orphan_tell_doomed(struct api_server *server, struct orphan_conflicts *conflicts,
+                        const struct orphan_part *part, const struct replay_decision *decision,
+                        const json_t *current, const char *reason)
+{
+    static const char finalizers[] = ".metadata.finalizers";
+    mem_auto struct replay_loss *losses = mem_calloc(decision->loss_count + 1, sizeof(*losses));
+    struct replay_decision rest = {.losses = losses};
+    for (size_t i = 0; i < decision->loss_count; i++)
+        if (strncmp(decision->losses[i].path, finalizers, strlen(finalizers)) != 0)
+            losses[rest.loss_count++] = decision->losses[i];
+    if (decision->loss_count && !rest.loss_count && part->verb != REPLAY_CREATE)
+        return;
+    json_auto_t *now = orphan_read_object(server, &part->output->key);
+    bool held = !strcmp(kube_uid(now), part->output->uid) &&
+                (has_foreign_finalizer(now) ||
+                 (reason == lost_owner && !kube_deleting(now) && !owners_go(server, now)));
+    mem_auto char *note = held ? held_note(&rest, reason) : NULL;
+    if (held)
+        orphan_conflict_tell(conflicts, part, &(struct replay_decision){0}, now, NULL, note);
+    else
+        orphan_conflict_tell(conflicts, part, &rest, current, reason, NULL);
+}
+
 /* ---- the deletion is the orphan ---- */
 
-static bool has_dependents(struct api_server *server, const char *uid)
+bool orphan_has_dependents(struct api_server *server, const char *uid)
 {
     const struct state_store_ops *ops = ledger_store_ops(server->ledger);
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
@@ -176,15 +231,17 @@ static bool has_dependents(struct api_server *server, const char *uid)
 bool orphan_takes_along(struct api_server *server, const struct orphan_part *part)
 {
     if (part->policy != ORPHAN_MERGE || part->verb != REPLAY_DELETE ||
-        kube_has_finalizer(part->orphan, "orphan"))
+        kube_has_finalizer(part->orphan, FINALIZER_ORPHAN))
         return false;
-    return is_namespace(&part->output->key) || has_dependents(server, part->output->uid);
+    return merge_is_container(merge_class_of(&part->output->key)) ||
+           orphan_has_dependents(server, part->output->uid);
 }
 
 /* A change of something that goes. */
 struct change {
     uint8_t tx_id[TX_ID_SIZE];
     struct buf key;
+    const struct tx_output *deleted; /* with which it goes */
 };
 
 struct cascade {
@@ -192,6 +249,13 @@ struct cascade {
     struct change *changes;
     size_t count;
 };
+
+static bool defines(const struct resource_key *definition, const struct resource_key *key)
+{
+    size_t len = strlen(key->resource);
+    return merge_class_of(definition) == MERGE_DEFINITION && !strncmp(definition->name, key->resource, len) &&
+           definition->name[len] == '.' && !strcmp(definition->name + len + 1, key->group);
+}
 
 static bool belongs(const struct tx_output *deleted, const struct state_object *object)
 {
@@ -202,7 +266,7 @@ static bool belongs(const struct tx_output *deleted, const struct state_object *
     while (state_term_next(object, &pos, &term))
         if (!strcmp(term.name, "owner") && !strcmp(term.value, deleted->uid))
             return true;
-    return false;
+    return defines(&deleted->key, &object->key);
 }
 
 static void forget(struct cascade *c, const struct buf *key)
@@ -221,12 +285,12 @@ static void forget(struct cascade *c, const struct buf *key)
 static bool note_change(void *arg, const struct state_change *change)
 {
     struct cascade *c = arg;
-    bool goes = false;
-    for (size_t i = 0; !goes && i < c->deletion->output_count; i++)
-        goes = belongs(&c->deletion->outputs[i], &change->object);
-    if (!goes)
-        return true;
     struct change item = {.key = BUF_INIT};
+    for (size_t i = 0; !item.deleted && i < c->deletion->output_count; i++)
+        if (belongs(&c->deletion->outputs[i], &change->object))
+            item.deleted = &c->deletion->outputs[i];
+    if (!item.deleted)
+        return true;
     memcpy(item.tx_id, change->object.tx_id, TX_ID_SIZE);
     key_encode(&item.key, &change->object.key);
     if (change->type == STATE_DELETED) {
@@ -239,35 +303,64 @@ static bool note_change(void *arg, const struct state_change *change)
     return true;
 }
 
+/* It was released, is going to be, or has another owner. */
+static bool outlives_owner(struct api_server *server, const json_t *object, const struct tx_output *deleted)
+{
+    const json_t *references = json_at(object, "metadata", "ownerReferences");
+    const json_t *own = orphan_reference_to(object, deleted->uid);
+    json_auto_t *owner = orphan_read_object(server, &deleted->key);
+    bool stays =
+        !own || (!strcmp(kube_uid(owner), deleted->uid) && kube_has_finalizer(owner, FINALIZER_ORPHAN));
+    for (size_t i = 0; !stays && i < json_array_size(references); i++) {
+        const json_t *reference = json_array_get(references, i);
+        stays = reference != own && !owner_goes(server, reference, kube_namespace(object));
+    }
+    return stays;
+}
+
+/* Why the object of a part goes with a deletion; NULL: it does not. An object that has outlived its
+ * definition is reported by replayer_misfit.c. */
+static const char *why_it_goes(struct api_server *server, const struct orphan_part *part,
+                               const struct tx_output *deleted)
+{
+    if (is_namespace(&deleted->key))
+        return lost_namespace;
+    json_auto_t *now = orphan_read_object(server, &part->output->key);
+    bool lives = !strcmp(kube_uid(now), part->output->uid) && !kube_deleting(now);
+    if (defines(&deleted->key, &part->output->key))
+        return lives && !orphan_exists(server, &deleted->key, deleted->uid) ? NULL : ORPHAN_LOST_DEFINITION;
+    return lives && outlives_owner(server, now, deleted) ? NULL : lost_owner;
+}
+
 static void tell_part(struct api_server *server, struct orphan_conflicts *conflicts,
-                      const struct orphan_part *part, const char *reason)
+                      const struct orphan_part *part, const struct tx_output *deleted)
 {
     const struct replay_case lost = {
         .kind = part->kind, .verb = part->verb, .base = part->base, .orphan = part->orphan};
+    const char *reason = why_it_goes(server, part, deleted);
     struct replay_decision decision;
     if (!reason)
-        reason = owners_go(server, part->orphan) ? lost_owner : lost_namespace;
+        return;
     replay_lose(&decision, &lost, NULL);
-    orphan_conflict_tell(conflicts, part, &decision, NULL, reason, NULL);
+    orphan_tell_doomed(server, conflicts, part, &decision, NULL, reason);
     replay_decision_free(&decision);
 }
 
-void orphan_tell_lost(struct api_server *server, struct orphan_conflicts *conflicts,
-                      const uint8_t id[TX_ID_SIZE], const struct resource_key *key, const char *reason)
+static void tell_change(struct api_server *server, struct orphan_conflicts *conflicts,
+                        const struct change *change)
 {
-    struct tx *tx;
-    if (orphan_tx_read(server, id, &tx))
+    struct resource_key key;
+    struct orphan_part part;
+    struct tx *tx = key_decode(&key, change->key.data, change->key.len)
+                        ? orphan_part_read(server, &part, change->tx_id, &key)
+                        : NULL;
+    if (!tx)
         return;
-    bool known = orphan_came_back(server, tx); /* to the side that deleted */
-    for (size_t i = 0; !known && i < tx->output_count; i++) {
-        struct orphan_part part;
-        if (key_compare(&tx->outputs[i].key, key) != 0)
-            continue;
-        orphan_part_open(server, &part, tx, i);
-        if (part.policy == ORPHAN_MERGE && part.orphan)
-            tell_part(server, conflicts, &part, reason);
-        orphan_part_close(&part);
-    }
+    /* What came back was known to the side that deleted. */
+    if (part.policy == ORPHAN_MERGE && part.orphan && part.verb != REPLAY_DELETE &&
+        !orphan_came_back(server, tx))
+        tell_part(server, conflicts, &part, change->deleted);
+    orphan_part_close(&part);
     tx_free(tx);
 }
 
@@ -281,10 +374,8 @@ int orphan_tell_cascade(struct api_server *server, struct orphan_conflicts *conf
         return 0; /* there was nothing left to delete */
     int rc = ledger_history(server->ledger, fork_rv, place.rv, note_change, &cascade, err);
     for (size_t i = 0; i < cascade.count; i++) {
-        const struct change *change = &cascade.changes[i];
-        struct resource_key key;
-        if (!rc && key_decode(&key, change->key.data, change->key.len))
-            orphan_tell_lost(server, conflicts, change->tx_id, &key, NULL);
+        if (!rc)
+            tell_change(server, conflicts, &cascade.changes[i]);
         buf_free(&cascade.changes[i].key);
     }
     free(cascade.changes);

@@ -6,6 +6,7 @@
 #include "helpers/partition/eviction.h"
 #include "merge/merge_plan.h"
 #include "merge/replayer_draft.h"
+#include "merge/replayer_finalizer.h"
 #include "object/custom/crd.h"
 #include "object/storage.h"
 #include "object/volume_snapshot.h"
@@ -42,22 +43,36 @@ static bool is_undeleted(const struct cause_search *s, const struct resource_key
     return object != NULL;
 }
 
+/* For effects that follow only the removal of an object, which finalizers may delay. */
+static bool is_present(const struct cause_search *s, const struct resource_key *key, const char *uid)
+{
+    bool present = orphan_exists(s->server, key, uid);
+    visit(s, key, !present);
+    return present;
+}
+
 static bool namespace_stays(const struct cause_search *s, const struct resource_key *key)
 {
     struct resource_key namespace;
     return !key_parent(&namespace, key) || is_undeleted(s, &namespace, NULL);
 }
 
-/* Its branch deleted it in the background, but here it waits for a finalizer, and so do its dependents. */
-static bool awaits_finalizer(const struct cause_search *s, const struct resource_key *key, const char *uid)
+/* Its branch deleted it in the background, but here it waits for a finalizer, and so do its dependents. One
+ * that orphans them keeps them from being deleted, but not from being released. */
+static bool holds_dependents(const struct cause_search *s, const struct resource_key *key, const char *uid,
+                             bool releases)
 {
     json_auto_t *owner = orphan_read_object(s->server, key);
-    return !strcmp(kube_uid(owner), uid) && !kube_has_finalizer(owner, "foregroundDeletion") &&
-           orphan_has_new_finalizer(s->server, key, s->fork_rv);
+    if (strcmp(kube_uid(owner), uid) != 0 || kube_has_finalizer(owner, FINALIZER_FOREGROUND))
+        return false;
+    return kube_has_finalizer(owner, FINALIZER_ORPHAN) ? !releases
+                                                       : orphan_has_new_finalizer(s->server, key, s->fork_rv);
 }
 
-/* Whether one of these owners stays. An owner whose own owners are deleted is only not collected yet. */
-static bool any_owner_stays(const struct cause_search *s, const char *namespace, json_t *references)
+/* Whether one of these owners stays. An owner whose own owners are deleted is only not collected yet.
+ * releases: the effect in question releases a dependent, rather than deleting it. */
+static bool any_owner_stays(const struct cause_search *s, const char *namespace, json_t *references,
+                            bool releases)
 {
     kind_set_auto const struct kind_set *kinds = kinds_now(s->server->kinds);
     json_auto_t *queue = json_copy(references);
@@ -73,7 +88,7 @@ static bool any_owner_stays(const struct cause_search *s, const char *namespace,
                                          json_str_or_empty(reference, "name")};
         json_auto_t *owner = read_undeleted(s, &key, uid);
         json_t *further = json_at(owner, "metadata", "ownerReferences");
-        if (owner ? !json_array_size(further) : awaits_finalizer(s, &key, uid))
+        if ((owner && !json_array_size(further)) || holds_dependents(s, &key, uid, releases))
             return true;
         json_array_extend(queue, further);
     }
@@ -86,7 +101,7 @@ static bool stays(const struct cause_search *s, const struct resource_key *key, 
     json_auto_t *object = read_undeleted(s, key, uid);
     json_t *owners = json_at(object, "metadata", "ownerReferences");
     return object && namespace_stays(s, key) &&
-           (!json_array_size(owners) || any_owner_stays(s, key->namespace, owners));
+           (!json_array_size(owners) || any_owner_stays(s, key->namespace, owners, false));
 }
 
 /* ---- effects of a deletion ---- */
@@ -104,7 +119,7 @@ static bool disowns_without_cause(const struct cause_search *s, const struct orp
         if (!json_at(kept, json_str_or_empty(reference, "uid")))
             json_array_append(removed, reference);
     }
-    return any_owner_stays(s, part->output->key.namespace, removed);
+    return any_owner_stays(s, part->output->key.namespace, removed, true);
 }
 
 /* Whether the VolumeSnapshot of a VolumeSnapshotContent stays, or that of the ClaimSnapshot with its data.
@@ -140,8 +155,8 @@ static bool deletes_without_cause(const struct cause_search *s, const struct orp
         return json_at(object, "metadata", "ownerReferences") && stays(s, key, part->output->uid);
     if (orphan_is_by(part->tx, "volume-snapshot-controller"))
         return snapshot_stays(s, object);
-    return account && stays(s, &(struct resource_key){"", "serviceaccounts", key->namespace, account},
-                            kube_annotation(object, "kubernetes.io/service-account.uid"));
+    return account && is_present(s, &(struct resource_key){"", "serviceaccounts", key->namespace, account},
+                                 kube_annotation(object, "kubernetes.io/service-account.uid"));
 }
 
 static bool is_released(const json_t *volume)
@@ -149,19 +164,20 @@ static bool is_released(const json_t *volume)
     return !strcmp(json_str_or_empty(volume, "status", "phase"), "Released");
 }
 
-/* A provisioner would delete the data of a released volume. One that its claim does not name is released
- * for that reason. */
+/* A provisioner would delete the data of a released volume. A volume is given up when its claim is deleted,
+ * and released when that is gone. One that its claim does not name is released for that reason. */
 static bool releases_without_cause(const struct cause_search *s, const struct orphan_part *part,
                                    const json_t *volume)
 {
     const json_t *reference = json_at(volume, "spec", "claimRef");
     const struct resource_key key = {"", "persistentvolumeclaims", json_str_or_empty(reference, "namespace"),
                                      json_str_or_empty(reference, "name")};
-    bool releases =
-        part->verb == REPLAY_DELETE || (is_released(volume) && !is_released(part->base)) ||
-        (kube_annotation(volume, STORAGE_GIVEN_UP) && !kube_annotation(part->base, STORAGE_GIVEN_UP));
-    if (!reference || !releases || part->verb == REPLAY_CREATE ||
-        !stays(s, &key, json_str_or_empty(reference, "uid")))
+    const char *uid = json_str_or_empty(reference, "uid");
+    bool releases = part->verb == REPLAY_DELETE || (is_released(volume) && !is_released(part->base));
+    bool gives_up =
+        kube_annotation(volume, STORAGE_GIVEN_UP) && !kube_annotation(part->base, STORAGE_GIVEN_UP);
+    if (!reference || part->verb == REPLAY_CREATE ||
+        !(releases ? is_present(s, &key, uid) : gives_up && stays(s, &key, uid)))
         return false;
     json_auto_t *claim = orphan_read_object(s->server, &key);
     return !strcmp(json_str_or_empty(claim, "spec", "volumeName"), part->output->key.name);
@@ -267,7 +283,8 @@ static bool lacks_cause(const struct cause_search *s, const struct orphan_part *
     if (!part->kind || replay_fencing_differs(part->kind, part->base, part->orphan))
         return false;
     if (kube_deleting(part->base))
-        return (part->policy != ORPHAN_MERGE || orphan_finalizes(part)) && ends_dropped_deletion(s, part);
+        return orphan_finalizes_early(s->server, part) ||
+               ((part->policy != ORPHAN_MERGE || orphan_finalizes(part)) && ends_dropped_deletion(s, part));
     return part->policy != ORPHAN_MERGE && acts_without_cause(s, part);
 }
 

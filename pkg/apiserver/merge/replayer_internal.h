@@ -115,10 +115,8 @@ void orphan_set_cause(struct tx *tx, const uint8_t id[TX_ID_SIZE]);
 
 /* Whether it creates an object whose name another one has, which is being deleted. */
 bool orphan_name_is_held(struct api_server *server, const struct tx *tx);
-/* Whether an object has a finalizer that the prevailing branch has added since fork_rv. The abandoned branch
- * cannot have done its work, so the object keeps its name. */
-bool orphan_has_new_finalizer(struct api_server *server, const struct resource_key *key, uint64_t fork_rv);
-/* Adds the removal of the object that has the name of the one that a transaction creates. */
+/* Adds the removal of the object that has the name of the one that a transaction creates. If that was
+ * deleted without its dependents, their releases come first, and become the draft's cause. */
 void orphan_draft_removal(struct api_server *server, struct draft *draft, const struct tx *creation);
 /* Removes it now, through an empty draft; a namespace or a definition after all that is in it.
  * ERR_UNAVAILABLE: try again later. ERR_CONFLICT: it cannot be removed. */
@@ -238,10 +236,13 @@ const char *orphan_lost_namespace(struct api_server *server, const struct orphan
                                   uint64_t fork_rv);
 /* Whether the object has owners, and none of them stays. */
 bool orphan_loses_owners(struct api_server *server, const struct tx_output *output);
-/* Records the loss of a user's change that the prevailing branch has. reason NULL: its namespace or its
- * owners. */
-void orphan_tell_lost(struct api_server *server, struct orphan_conflicts *conflicts,
-                      const uint8_t id[TX_ID_SIZE], const struct resource_key *key, const char *reason);
+/* In the chain, without the draft. */
+bool orphan_has_dependents(struct api_server *server, const char *uid);
+/* Reports changes that are in the chain and go with their object: the losses of a decision. reason NULL: the
+ * part is the deletion itself. current: as for orphan_conflict_tell. */
+void orphan_tell_doomed(struct api_server *server, struct orphan_conflicts *conflicts,
+                        const struct orphan_part *part, const struct replay_decision *decision,
+                        const json_t *current, const char *reason);
 
 /* Whether it is a deletion with which others go. */
 bool orphan_takes_along(struct api_server *server, const struct orphan_part *part);

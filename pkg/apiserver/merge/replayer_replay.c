@@ -15,6 +15,7 @@
 #include "merge/replayer_custom.h"
 #include "merge/replayer_draft.h"
 #include "merge/replayer_eviction.h"
+#include "merge/replayer_finalizer.h"
 #include "merge/replayer_generation.h"
 #include "merge/replayer_lease.h"
 #include "merge/replayer_lock.h"
@@ -262,8 +263,9 @@ static void decide(struct orphan_attempt *a, struct outcome *o)
     }
     if (o->part.verb == REPLAY_CREATE && kube_deleting(o->current) &&
         strcmp(kube_uid(o->current), o->part.output->uid) != 0 &&
-        orphan_has_new_finalizer(a->server, &o->part.output->key, a->fork_rv)) {
-        lose(o, "the previous object of this name waits for a finalizer that the other side has added");
+        orphan_keeps_name(a->server, &o->part.output->key, a->fork_rv)) {
+        lose(o,
+             "the previous object of this name waits for a finalizer or a pod that the other side has added");
         return;
     }
     decide_against(a, o, a->call.live_state.tx_id, true);
@@ -442,12 +444,16 @@ static bool submitter_hears(const struct orphan_attempt *a, const struct outcome
            ledger_orphan_lost(a->server->ledger, a->original->id, why);
 }
 
-static void add_conflict(const struct orphan_attempt *a, const struct outcome *o,
+/* applied: it is in the chain, and goes with its namespace. */
+static void add_conflict(const struct orphan_attempt *a, const struct outcome *o, bool applied,
                          struct orphan_conflicts *conflicts)
 {
     /* The losses of a removal that is applied are those of the other side. */
-    bool applied = !o->reason && o->decision.outcome == REPLAY_REMOVE;
-    mem_auto char *reactions = applied ? NULL : branch_reactions(a->aliases->branch, &o->part);
+    if (applied || (!o->reason && o->decision.outcome == REPLAY_REMOVE)) {
+        orphan_tell_doomed(a->server, conflicts, &o->part, &o->decision, o->current, o->reason);
+        return;
+    }
+    mem_auto char *reactions = branch_reactions(a->aliases->branch, &o->part);
     orphan_conflict_tell(conflicts, &o->part, &o->decision, o->current, o->reason, a->note ?: reactions);
 }
 
@@ -456,6 +462,7 @@ static void tell(struct orphan_attempt *a, struct orphan_conflicts *conflicts)
     for (size_t i = 0; i < a->count; i++) {
         struct outcome *o = &a->outcomes[i];
         const struct resource_key *key = &a->original->outputs[i].key;
+        bool applied = o->goes && o->decision.outcome == REPLAY_PUT && !o->decision.loss_count;
         if (o->goes)
             lose(o, o->goes);
         if (orphan_is_conflict(&o->part))
@@ -463,7 +470,7 @@ static void tell(struct orphan_attempt *a, struct orphan_conflicts *conflicts)
         else if (o->tell && submitter_hears(a, o))
             continue;
         else if (o->tell && (o->reason || o->decision.loss_count > 0))
-            add_conflict(a, o, conflicts);
+            add_conflict(a, o, applied, conflicts);
         else if (o->reason || (o->part.policy != ORPHAN_MERGE && o->decision.outcome == REPLAY_NOTHING))
             log_write(o->reason || o->part.policy == ORPHAN_BIND ? LOG_LEVEL_INFO : LOG_LEVEL_DEBUG, "replay",
                       "%s of %s%s%s %s/%s by %s was dropped%s%.*s", a->original->verb, key->resource,

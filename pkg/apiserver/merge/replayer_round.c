@@ -14,6 +14,7 @@
 #include "merge/replayer_batch.h"
 #include "merge/replayer_cause.h"
 #include "merge/replayer_claims.h"
+#include "merge/replayer_finalizer.h"
 #include "merge/replayer_generation.h"
 
 #include <assert.h>
@@ -291,7 +292,7 @@ static bool may_free_name(struct round *r, const struct move *m)
     const struct trial *trial = m->trial;
     json_auto_t *intent = orphan_intent(trial->tx);
     return !orphan_revoked(r->server, r->o->conflicts, trial->tx, intent, trial->fork_rv) &&
-           !orphan_has_new_finalizer(r->server, key_of(r, m), trial->fork_rv);
+           !orphan_keeps_name(r->server, key_of(r, m), trial->fork_rv);
 }
 
 /* Whether the branch had removed what stands in its way. A pod that was evicted or removed for being
@@ -418,7 +419,7 @@ static bool draft_stale(struct round *r, struct move *m)
 /* Where the cause of a step stands in this round. */
 struct cause {
     const struct pass *pass;
-    uint32_t entry;                    /* the last one of the draft that provides it; DRAFT_NONE: none */
+    uint32_t entry; /* that provides it: a forbidden one, else the last; DRAFT_NONE: none */
     const struct merge_step *deferred; /* one that may still provide it; NULL: none */
 };
 
@@ -427,7 +428,8 @@ static void note_cause(void *arg, const struct resource_key *key, bool found)
     struct cause *cause = arg;
     const struct pass *pass = cause->pass;
     uint32_t entry = found ? draft_last(pass->draft, key) : DRAFT_NONE;
-    if (entry != DRAFT_NONE && (cause->entry == DRAFT_NONE || entry > cause->entry))
+    if (entry != DRAFT_NONE && !draft_is_forbidden(pass->draft, cause->entry) &&
+        (cause->entry == DRAFT_NONE || entry > cause->entry || draft_is_forbidden(pass->draft, entry)))
         cause->entry = entry;
     if (!found && !cause->deferred && pass->blockers)
         cause->deferred = blocker_of(pass, merge_plan_object(&pass->plan, key));

@@ -5,6 +5,7 @@
 #include "replay/replay_internal.h"
 
 #include "codec/json.h"
+#include "helpers/partition/eviction.h"
 #include "kind/kind.h"
 
 #include <assert.h>
@@ -148,12 +149,15 @@ static void decide_delete(struct replay_decision *out, const struct replay_case 
     const json_t *known = c->base ? c->base : c->orphan;
     if (!c->current || is_other(known, c->current))
         return;
-    if (!known || !*uid_of(known))
-        replay_lose(out, c, lost_unknown);
-    else if (c->strict && replay_has_rival(c))
-        replay_lose(out, c, lost_strict);
-    else if (c->exact && replay_has_changed(c))
-        replay_lose(out, c, lost_exact);
+    const char *refusal = !known || !*uid_of(known)           ? lost_unknown
+                          : c->strict && replay_has_rival(c)  ? lost_strict
+                          : c->exact && replay_has_changed(c) ? lost_exact
+                                                              : NULL;
+    /* Nothing is lost with it if the other side has deleted the object too. */
+    if (refusal && refusal != lost_unknown && deletion_is_irrevocable(c->current))
+        return;
+    if (refusal)
+        replay_lose(out, c, refusal);
     else if (c->orphan)
         merge(out, c, c->base, false);
     else
