@@ -4,24 +4,9 @@
  * Tier: full
  */
 #include "crates.h"
-#include "replay_sides.h"
+#include "replay_controllers.h"
 
-#include "base/clock.h"
-#include "base/mem.h"
-#include "client/kube.h"
-#include "controller/manager.h"
 #include "object/storage.h"
-
-#define TIMEOUT_US 60000000LL
-#define ACCOUNT "system:serviceaccount:kube-system:"
-#define BACKGROUND "{\"propagationPolicy\":\"Background\"}"
-
-static void make(struct api_fixture *side, const char *resource, const char *namespace, const char *text)
-{
-    json_auto_t *body = jq("%s", text);
-    mem_auto char *json = json_dumps(body, 0);
-    api_do(side, 201, API_CREATE, resource, namespace, "", json);
-}
 
 static void change(const char *resource, const char *namespace, const char *name, const char *text)
 {
@@ -29,14 +14,6 @@ static void change(const char *resource, const char *namespace, const char *name
     mem_auto char *json = json_dumps(body, 0);
     s.loser.extra.content_type = "application/merge-patch+json";
     api_do(&s.loser, 200, API_PATCH, resource, namespace, name, json);
-}
-
-/* Bob has only the rights of his binding. */
-static void act_as(const char *name)
-{
-    static const char *const groups[] = {"system:masters", CLIENT_CONTROLLERS};
-    size_t count = !strcmp(name, "bob") ? 0 : !strncmp(name, ACCOUNT, strlen(ACCOUNT)) ? 2 : 1;
-    s.loser.user = (struct api_user){.name = name, .uid = "", .groups = groups, .group_count = count};
 }
 
 static void make_users(struct api_fixture *side)
@@ -53,41 +30,6 @@ static void heal_with_bob(bool revoked)
         api_do(&s.winner, 200, API_DELETE, "clusterrolebindings", "", "bob", NULL);
     heal();
     assert_conflicts(revoked);
-}
-
-/* The UIDs of the objects that are not terminating. */
-static json_t *living(struct api_fixture *side, const char *resource, const char *namespace)
-{
-    json_auto_t *list = api_ok(side, 200, API_LIST, resource, namespace, "", NULL);
-    json_t *uids = json_array(), *item;
-    size_t i;
-    json_array_foreach(json_at(list, "items"), i, item)
-    {
-        if (!kube_deleting(item))
-            json_array_append_new(uids, json_string(kube_uid(item)));
-    }
-    return uids;
-}
-
-static size_t count(struct api_fixture *side, const char *resource, const char *namespace)
-{
-    json_auto_t *uids = living(side, resource, namespace);
-    return json_array_size(uids);
-}
-
-/* Runs the controllers until the side has so many objects in the namespace "default". */
-static void reconcile(struct api_fixture *side, const char *resource, size_t wanted)
-{
-    static const char *const groups[] = {"system:authenticated"};
-    struct client *client = api_local_client(side->server, "system:kube-controller-manager", groups, 1);
-    struct manager_options options = {
-        .client = client, .ca_pem = "CA", .node_name = "a", .node_grace_us = TIMEOUT_US};
-    struct manager *manager = manager_start(&options);
-    for (int64_t until_us = clock_mono_us() + TIMEOUT_US; count(side, resource, "default") != wanted;
-         usleep(10000))
-        assert_true(clock_mono_us() < until_us);
-    manager_stop(manager);
-    api_local_client_free(client);
 }
 
 /* ---- namespaces, definitions and volumes ---- */
@@ -164,15 +106,6 @@ static void test_the_conflict_names_other_programs(void **state)
     json_auto_t *list = conflicts();
     assert_non_null(strstr(json_str_or_empty(json_array_get(list, 0), "reason"), "not undone: operator"));
     end();
-}
-
-static int ask(struct api_fixture *side, struct client_request request, json_t **answer)
-{
-    struct client *client =
-        api_local_client(side->server, side->user.name, side->user.groups, side->user.group_count);
-    int rc = client_do(client, &request, answer, NULL);
-    api_local_client_free(client);
-    return rc;
 }
 
 static int ask_crate(struct api_fixture *side, enum client_verb verb)
@@ -337,15 +270,24 @@ static void make_workload(struct api_fixture *side)
     create_workload(side);
 }
 
+/* As their kubelet. */
+static void confirm_deletions(void)
+{
+    act_as("system:node:a");
+    json_auto_t *list = api_ok(&s.loser, 200, API_LIST, "pods", "default", "", NULL);
+    for (size_t i = 0; i < json_array_size(json_at(list, "items")); i++) {
+        const json_t *pod = json_array_get(json_at(list, "items"), i);
+        if (kube_deleting(pod))
+            api_do(&s.loser, 200, API_DELETE, "pods", "default", kube_name(pod),
+                   "{\"gracePeriodSeconds\":0}");
+    }
+}
+
 /* The controllers delete all pods, and their kubelet confirms that. */
 static void end_pods(void)
 {
     reconcile(&s.loser, "pods", 0);
-    act_as("system:node:a");
-    json_auto_t *list = api_ok(&s.loser, 200, API_LIST, "pods", "default", "", NULL);
-    for (size_t i = 0; i < json_array_size(json_at(list, "items")); i++)
-        api_do(&s.loser, 200, API_DELETE, "pods", "default",
-               kube_name(json_array_get(json_at(list, "items"), i)), "{\"gracePeriodSeconds\":0}");
+    confirm_deletions();
 }
 
 /* The merged state has the pods of one side. */
@@ -455,6 +397,256 @@ static void test_the_end_of_a_pod_that_a_user_deleted(void **state)
     }
 }
 
+static void test_a_deadline_of_a_job(void **state)
+{
+    (void)state;
+    workload = &workloads[4];
+    for (int revoked = 0; revoked < 2; revoked++) {
+        cut(make_workload);
+        act_as("bob");
+        patch(&s.loser, "jobs", "w", "{'spec':{'activeDeadlineSeconds':1}}");
+        end_pods();
+        heal_to_one_side(revoked);
+        json_auto_t *job = get("jobs", "w");
+        assert_int_equal(kube_condition(job, "FailureTarget") != NULL, !revoked);
+        end();
+    }
+}
+
+static void make_autoscaler(struct api_fixture *side)
+{
+    make_workload(side);
+    create(side, "horizontalpodautoscalers",
+           "{'metadata':{'name':'h'},'spec':{'maxReplicas':2,'scaleTargetRef':{'apiVersion':'apps/v1',"
+           "'kind':'Deployment','name':'w'}}}");
+}
+
+static void test_the_limit_of_an_autoscaler(void **state)
+{
+    (void)state;
+    workload = workloads;
+    for (int revoked = 0; revoked < 2; revoked++) {
+        cut(make_autoscaler);
+        act_as("bob");
+        patch(&s.loser, "horizontalpodautoscalers", "h", "{'spec':{'maxReplicas':1}}");
+        reconcile(&s.loser, "pods", 1);
+        confirm_deletions();
+        heal_to_one_side(revoked);
+        json_auto_t *deployment = get("deployments", "w");
+        assert_int_equal(json_int_or(0, deployment, "spec", "replicas"), revoked ? 2 : 1);
+        end();
+    }
+}
+
+/* ---- the pods of a workload ---- */
+
+/* The caller's. */
+static char *first_pod(void)
+{
+    json_auto_t *list = api_ok(&s.loser, 200, API_LIST, "pods", "default", "", NULL);
+    return mem_strdup(kube_name(json_array_get(json_at(list, "items"), 0)));
+}
+
+static void test_the_replacement_of_a_pod(void **state)
+{
+    (void)state;
+    workload = workloads;
+    for (int i = 0; i < 4; i++) {
+        cut(make_workload);
+        mem_auto char *name = first_pod();
+        act_as("bob");
+        if (i < 2)
+            patch(&s.loser, "pods", name, "{'metadata':{'labels':{'a':'debug'}}}");
+        else
+            api_do(&s.loser, 200, API_DELETE, "pods", "default", name, NULL);
+        reconcile(&s.loser, "pods", i < 2 ? 3 : 2);
+        heal_to_one_side(i % 2);
+        end();
+    }
+}
+
+static void make_workload_and_stray(struct api_fixture *side)
+{
+    make_workload(side);
+    create(side, "pods",
+           "{'metadata':{'name':'stray','annotations':{'controller.kubernetes.io/pod-deletion-cost':'9'}},"
+           "'spec':{'nodeName':'a','containers':[{'name':'c','image':'i'}]}}");
+}
+
+static void test_the_surplus_after_an_adoption(void **state)
+{
+    (void)state;
+    workload = &workloads[2];
+    for (int revoked = 0; revoked < 2; revoked++) {
+        cut(make_workload_and_stray);
+        act_as("bob");
+        patch(&s.loser, "pods", "stray", "{'metadata':{'labels':{'a':'b'}}}");
+        reconcile(&s.loser, "pods", 2);
+        confirm_deletions();
+        heal_to_one_side(revoked);
+        end();
+    }
+}
+
+static void test_a_preemption(void **state)
+{
+    (void)state;
+    workload = &workloads[2];
+    for (int revoked = 0; revoked < 2; revoked++) {
+        cut(make_workload);
+        mem_auto char *victim = first_pod();
+        act_as("bob");
+        create(&s.loser, "pods",
+               "{'metadata':{'name':'urgent'},'spec':{'containers':[{'name':'c','image':'i'}]}}");
+        act_as("system:kube-scheduler");
+        patch(&s.loser, "pods/status", "urgent", "{'status':{'nominatedNodeName':'a'}}");
+        patch(&s.loser, "pods/status", victim,
+              "{'status':{'conditions':[{'type':'DisruptionTarget','status':'True','reason':'"
+              "PreemptionByScheduler'}]}}");
+        api_do(&s.loser, 200, API_DELETE, "pods", "default", victim, NULL);
+        confirm_deletions();
+        reconcile(&s.loser, "pods", 3);
+        heal_to_one_side(revoked);
+        end();
+    }
+}
+
+static void test_a_device_taint(void **state)
+{
+    (void)state;
+    workload = &workloads[2];
+    for (int revoked = 0; revoked < 2; revoked++) {
+        cut(make_workload);
+        mem_auto char *victim = first_pod();
+        act_as("bob");
+        make(&s.loser, "devicetaintrules", "",
+             "{'metadata':{'name':'r'},'spec':{'taint':{'key':'k','effect':'NoExecute'}}}");
+        act_as(ACCOUNT "device-taint-eviction-controller");
+        patch(&s.loser, "pods/status", victim,
+              "{'status':{'conditions':[{'type':'DisruptionTarget','status':'True','reason':'"
+              "DeletionByDeviceTaintManager'}]}}");
+        api_do(&s.loser, 200, API_DELETE, "pods", "default", victim, NULL);
+        confirm_deletions();
+        heal_to_one_side(revoked);
+        end();
+    }
+}
+
+/* ---- nodes ---- */
+
+#define TAINT "{'spec':{'taints':[{'key':'k','effect':'NoExecute'}]}}"
+
+static void make_node(struct api_fixture *side, const char *name, const char *role)
+{
+    mem_auto char *text = mem_printf("{'metadata':{'name':'%s','labels':{'role':'%s'}}}", name, role);
+    make(side, "nodes", "", text);
+    side->extra.content_type = "application/merge-patch+json";
+    api_do(side, 200, API_PATCH, "nodes", "", name, "{\"spec\":{\"taints\":null}}");
+}
+
+static void make_daemons(struct api_fixture *side)
+{
+    static const struct workload daemons = {.resource = "daemonsets"};
+    workload = &daemons;
+    make_users(side);
+    make_node(side, "a", "camera");
+    make_node(side, "b", "spare");
+    create(side, "daemonsets",
+           "{'metadata':{'name':'w'},'spec':{" SELECTOR
+           ",'template':{'metadata':{'labels':{'a':'b'}},'spec':{"
+           "'nodeSelector':{'role':'camera'},'tolerations':[{'key':'node.kubernetes.io/"
+           "not-ready','operator':'Exists'}],"
+           "'containers':[{'name':'c','image':'i'}]}}}}");
+    reconcile(side, "pods", 1);
+}
+
+static void test_the_nodes_of_a_daemon_set(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *node, *patch;
+        size_t pods;
+    } cases[] = {{"a", "{'metadata':{'labels':{'role':'spare'}}}", 0},
+                 {"a", TAINT, 0},
+                 {"a", NULL, 0},
+                 {"b", "{'metadata':{'labels':{'role':'camera'}}}", 2}};
+    for (size_t i = 0; i < 2 * sizeof(cases) / sizeof(*cases); i++) {
+        cut(make_daemons);
+        act_as("bob");
+        if (cases[i / 2].patch)
+            change("nodes", "", cases[i / 2].node, cases[i / 2].patch);
+        else
+            api_do(&s.loser, 200, API_DELETE, "nodes", "", cases[i / 2].node, NULL);
+        reconcile(&s.loser, "pods", cases[i / 2].pods);
+        heal_to_one_side(i % 2);
+        end();
+    }
+}
+
+static void test_a_lost_label_that_is_no_cause(void **state)
+{
+    (void)state;
+    cut(make_daemons);
+    act_as("bob");
+    change("nodes", "", "a", "{'metadata':{'labels':{'rack':'2'}}}");
+    act_as("admin");
+    patch(&s.loser, "daemonsets", "w", "{'spec':{'template':{'spec':{'nodeSelector':{'role':'other'}}}}}");
+    reconcile(&s.loser, "pods", 0);
+    heal_with_bob(true);
+    assert_int_equal(count(&s.winner, "pods", "default"), 0);
+    end();
+}
+
+static void make_node_and_workload(struct api_fixture *side)
+{
+    make_node(side, "a", "any");
+    make_workload(side);
+}
+
+static void test_an_eviction_for_a_taint(void **state)
+{
+    (void)state;
+    workload = &workloads[2];
+    for (int revoked = 0; revoked < 2; revoked++) {
+        cut(make_node_and_workload);
+        mem_auto char *victim = first_pod();
+        act_as("bob");
+        change("nodes", "", "a", TAINT);
+        act_as(ACCOUNT "node-controller");
+        patch(&s.loser, "pods/status", victim,
+              "{'status':{'conditions':[{'type':'DisruptionTarget','status':'True','reason':'"
+              "DeletionByTaintManager'}]}}");
+        api_do(&s.loser, 200, API_DELETE, "pods", "default", victim, NULL);
+        confirm_deletions();
+        heal_to_one_side(revoked);
+        end();
+    }
+}
+
+/* ---- Services ---- */
+
+static void make_service(struct api_fixture *side)
+{
+    make_users(side);
+    create(side, "services",
+           "{'metadata':{'name':'web'},'spec':{'selector':{'a':'b'},'ports':[{'port':80}]}}");
+    RECONCILE_UNTIL(side, exists(side, "endpoints", "default", "web"))
+}
+
+static void test_the_endpoints_of_a_service(void **state)
+{
+    (void)state;
+    for (int revoked = 0; revoked < 2; revoked++) {
+        cut(make_service);
+        act_as("bob");
+        api_do(&s.loser, 200, API_DELETE, "services", "default", "web", NULL);
+        RECONCILE_UNTIL(&s.loser, !exists(&s.loser, "endpoints", "default", "web"))
+        heal_with_bob(revoked);
+        assert_int_equal(exists(&s.winner, "endpoints", "default", "web"), revoked);
+        end();
+    }
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_contents_of_a_namespace),
     cmocka_unit_test(test_contents_that_exceed_a_block),
@@ -468,6 +660,16 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_rollout),
     cmocka_unit_test(test_a_new_workload),
     cmocka_unit_test(test_the_end_of_a_pod_that_a_user_deleted),
+    cmocka_unit_test(test_a_deadline_of_a_job),
+    cmocka_unit_test(test_the_limit_of_an_autoscaler),
+    cmocka_unit_test(test_the_replacement_of_a_pod),
+    cmocka_unit_test(test_the_surplus_after_an_adoption),
+    cmocka_unit_test(test_a_preemption),
+    cmocka_unit_test(test_a_device_taint),
+    cmocka_unit_test(test_the_nodes_of_a_daemon_set),
+    cmocka_unit_test(test_a_lost_label_that_is_no_cause),
+    cmocka_unit_test(test_an_eviction_for_a_taint),
+    cmocka_unit_test(test_the_endpoints_of_a_service),
 };
 
 UNIT_MAIN(tests)

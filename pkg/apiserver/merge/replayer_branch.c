@@ -3,8 +3,10 @@
 
 #include "base/mem.h"
 #include "client/kube.h"
+#include "helpers/partition/eviction.h"
 #include "merge/merge_plan.h"
 #include "merge/replayer_draft.h"
+#include "merge/replayer_triggers.h"
 
 #define CLIENTS_MAX 8 /* that are noted for one object */
 
@@ -18,13 +20,14 @@ static const struct branch_workload workloads[] = {
     {"cronjob-controller", "CronJob", "batch", "cronjobs", true},
 };
 
-/* The creation or deletion of a workload, or a change of its spec. */
+/* The creation or deletion of an object, or a change of its spec. */
 struct spec_write {
     uint8_t id[TX_ID_SIZE];
     int64_t time_us;
     enum replay_verb verb;
-    uint32_t next; /* of the same workload, in no order; BYTEMAP_NONE: none */
-    bool judged;   /* verdict holds while the workload has this version */
+    bool by_client;
+    uint32_t next; /* of the same object, in no order; BYTEMAP_NONE: none */
+    bool judged;   /* verdict holds while the object has this version */
     uint8_t version[TX_ID_SIZE];
     enum branch_spec verdict;
 };
@@ -32,10 +35,11 @@ struct spec_write {
 struct branch {
     uint64_t newest;       /* the number of the last transaction */
     struct buf writes;     /* struct spec_write */
-    struct bytemap by_key; /* the first of a workload's writes */
+    struct bytemap by_key; /* the first of an object's writes */
     struct arena keys;
     /* {a UID, or the name of a namespace or a CRD: {a client: the time of its last reaction}} */
     json_t *reactions;
+    struct triggers *triggers; /* NULL: none */
 };
 
 struct branch *branch_new(void)
@@ -49,6 +53,7 @@ void branch_clear(struct branch *branch)
     bytemap_free(&branch->by_key);
     arena_free(&branch->keys);
     json_decref(branch->reactions);
+    triggers_free(branch->triggers);
     *branch = (struct branch){0};
 }
 
@@ -58,7 +63,12 @@ void branch_free(struct branch *branch)
     free(branch);
 }
 
-/* ---- the specs of workloads ---- */
+const struct triggers *branch_triggers(const struct branch *branch)
+{
+    return branch->triggers;
+}
+
+/* ---- specs ---- */
 
 const struct branch_workload *branch_workload_of(const struct tx *tx)
 {
@@ -76,21 +86,66 @@ static bool is_workload(const struct resource_key *key)
     return false;
 }
 
+static json_t *spec_only(const json_t *object)
+{
+    return json_pack("{s{} sO*}", "metadata", "spec", json_at(object, "spec"));
+}
+
+static json_t *labels_and_taints(const json_t *node)
+{
+    return json_pack("{s{sO*} s{sO*}}", "metadata", "labels", json_at(node, "metadata", "labels"), "spec",
+                     "taints", json_at(node, "spec", "taints"));
+}
+
+static json_t *labels_and_owners(const json_t *pod)
+{
+    return json_pack("{s{sO* sO*}}", "metadata", "labels", json_at(pod, "metadata", "labels"),
+                     "ownerReferences", json_at(pod, "metadata", "ownerReferences"));
+}
+
+/* Reduces an object to the fields that controllers act on. The caller's. */
+typedef json_t *(*spec_fn)(const json_t *object);
+
+/* NULL: no controller that deletes anything acts on a spec of this kind. */
+static spec_fn spec_of(const struct resource_key *key)
+{
+    static const struct {
+        const char *group, *resource;
+        spec_fn spec;
+    } others[] = {{"", "nodes", labels_and_taints},
+                  {"", "pods", labels_and_owners},
+                  {"autoscaling", "horizontalpodautoscalers", spec_only},
+                  {"resource.k8s.io", "devicetaintrules", spec_only}};
+    for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++)
+        if (!strcmp(key->resource, others[i].resource) && !strcmp(key->group, others[i].group))
+            return others[i].spec;
+    return is_workload(key) ? spec_only : NULL;
+}
+
+static bool changes_spec(const struct orphan_part *part)
+{
+    spec_fn spec = spec_of(&part->output->key);
+    json_auto_t *before = spec(part->base), *after = spec(part->orphan);
+    return part->verb != REPLAY_CHANGE || !json_equal(before, after);
+}
+
 static void note_spec(struct branch *branch, const struct orphan_part *part, int64_t time_us)
 {
     buf_auto struct buf key = BUF_INIT;
-    if (part->verb == REPLAY_CHANGE && json_equal(json_at(part->base, "spec"), json_at(part->orphan, "spec")))
+    if (!changes_spec(part))
         return;
     key_encode(&key, &part->output->key);
-    struct spec_write write = {
-        .time_us = time_us, .verb = part->verb, .next = bytemap_get(&branch->by_key, key.data, key.len)};
+    struct spec_write write = {.time_us = time_us,
+                               .verb = part->verb,
+                               .by_client = !orphan_is_by_component(part->tx),
+                               .next = bytemap_get(&branch->by_key, key.data, key.len)};
     memcpy(write.id, part->tx->id, TX_ID_SIZE);
     bytemap_set(&branch->by_key, arena_dup(&branch->keys, key.data, key.len), key.len,
                 (uint32_t)(branch->writes.len / sizeof(write)));
     buf_append(&branch->writes, &write, sizeof(write));
 }
 
-/* The writes that led to a workload's spec at some time. */
+/* The writes that led to an object's spec at some time. */
 struct spec_history {
     struct spec_write *last;
     const struct spec_write *first_change; /* since its creation */
@@ -108,7 +163,7 @@ static struct spec_history find_history(struct branch *branch, const struct reso
     uint32_t head = bytemap_get(&branch->by_key, bytes.data, bytes.len);
     for (uint32_t i = head; i != BYTEMAP_NONE; i = writes[i].next) {
         history.deleted |= writes[i].verb == REPLAY_DELETE;
-        if (writes[i].time_us > time_us || writes[i].verb == REPLAY_DELETE)
+        if (writes[i].time_us > time_us || (writes[i].verb == REPLAY_DELETE && !writes[i].by_client))
             continue;
         if (writes[i].verb == REPLAY_CREATE && writes[i].time_us > created_us)
             created_us = writes[i].time_us;
@@ -124,11 +179,6 @@ static struct spec_history find_history(struct branch *branch, const struct reso
     return history;
 }
 
-static json_t *spec_only(const json_t *object)
-{
-    return json_pack("{s{} sO*}", "metadata", "spec", json_at(object, "spec"));
-}
-
 /* Whether result has all that the branch changed in the spec, from its first change to its last. */
 static bool has_changes(struct api_server *server, const struct spec_write *first_change,
                         const struct orphan_part *last, const json_t *result)
@@ -139,8 +189,8 @@ static bool has_changes(struct api_server *server, const struct spec_write *firs
         first_change ? orphan_part_read(server, &first, first_change->id, &last->output->key) : NULL;
     if (!tx)
         return true;
-    json_auto_t *base = spec_only(first.base), *orphan = spec_only(last->orphan),
-                *current = spec_only(result);
+    spec_fn spec = spec_of(&last->output->key);
+    json_auto_t *base = spec(first.base), *orphan = spec(last->orphan), *current = spec(result);
     replay_decide(
         &decision,
         &(struct replay_case){
@@ -164,6 +214,10 @@ static enum branch_spec judge(struct api_server *server, const struct spec_histo
                           : included ? NULL
                                      : orphan_read_object(server, key);
     orphan_past_close(&past);
+    if (last->verb == REPLAY_DELETE)
+        return strcmp(kube_uid(result), last->output->uid) != 0 || deletion_is_irrevocable(result)
+                   ? BRANCH_SPEC_KEPT
+                   : BRANCH_SPEC_LOST;
     if (result)
         return has_changes(server, history->first_change, last, result) ? BRANCH_SPEC_KEPT : BRANCH_SPEC_LOST;
     if (included)
@@ -273,13 +327,18 @@ void branch_add(struct branch *branch, struct api_server *server, uint64_t numbe
     for (size_t i = 0; i < tx->output_count; i++) {
         struct orphan_part part;
         struct orphan_writer writer;
-        bool has_spec = is_workload(&tx->outputs[i].key) && strcmp(tx->subresource, "status") != 0;
-        if (!has_spec && !by_client)
+        const struct resource_key *key = &tx->outputs[i].key;
+        bool has_spec =
+            (by_client ? spec_of(key) != NULL : is_workload(key)) && strcmp(tx->subresource, "status") != 0;
+        bool may_trigger = triggers_may_include(tx, key);
+        if (!has_spec && !by_client && !may_trigger)
             continue;
         orphan_writer_of(&writer, tx);
         orphan_part_open(server, &part, tx, i);
         if (has_spec)
             note_spec(branch, &part, writer.time_us);
+        if (has_spec || may_trigger)
+            triggers_note(&branch->triggers, &part, writer.time_us);
         if (by_client)
             note_reactions(branch, &part, &writer);
         orphan_part_close(&part);

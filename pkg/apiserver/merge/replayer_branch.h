@@ -1,7 +1,8 @@
 /*
  * An index of the abandoned branch, for the questions that one transaction cannot answer: which spec a
- * controller acted on, and which clients reacted to a write. It is built from the rolled-back transactions
- * before any is replayed, holds no content of objects, and grows by at most a few entries for each output.
+ * controller acted on, what else made it act, and which clients reacted to a write. It is built from the
+ * rolled-back transactions before any is replayed, holds no content of objects, and grows by at most a few
+ * entries for each output.
  *
  * For the thread of replayer.c. Arguments are borrowed.
  */
@@ -11,6 +12,7 @@
 #include "merge/replayer_internal.h"
 
 struct branch;
+struct triggers;
 
 struct branch *branch_new(void);
 void branch_clear(struct branch *branch);
@@ -28,15 +30,19 @@ struct branch_workload {
 const struct branch_workload *branch_workload_of(const struct tx *tx);
 
 enum branch_spec {
-    BRANCH_SPEC_UNCHANGED, /* by the branch; or the workload is gone */
+    BRANCH_SPEC_UNCHANGED, /* by the branch; or the object is gone */
     BRANCH_SPEC_KEPT,
     BRANCH_SPEC_LOST
 };
 
-/* What the merge has made of the changes of a workload's spec that were accepted before time_us, as of the
- * open draft. Unless it is unchanged, id is set to the last of these changes. */
+/* What the merge has made of the changes of an object's spec that were accepted before time_us, as of the
+ * open draft. Unless it is unchanged, id is set to the last of these changes. A user's deletion is one. The
+ * spec of a node is its labels and taints here, and that of a pod its labels and owners. */
 enum branch_spec branch_spec_at(struct branch *branch, struct api_server *server,
                                 const struct resource_key *key, int64_t time_us, uint8_t id[TX_ID_SIZE]);
+
+/* Borrowed until the branch is cleared; NULL: it has none. */
+const struct triggers *branch_triggers(const struct branch *branch);
 
 /* A note for the part's Conflict, the caller's, that names other clients that seem to have acted on it.
  * NULL: there are none, or branch is NULL. */

@@ -14,12 +14,6 @@
 #define OWNERS_MAX 32    /* that are read for one object; with more, it counts as staying */
 #define VERSIONS_MAX 256 /* of a terminating object that are read back */
 
-static void visit(const struct cause_search *s, const struct resource_key *key, bool found)
-{
-    if (s->visit)
-        s->visit(s->arg, key, found);
-}
-
 /* ---- what the merged state keeps ---- */
 
 /* An eviction from an unreachable node is revoked when the node returns. */
@@ -33,7 +27,7 @@ static json_t *read_undeleted(const struct cause_search *s, const struct resourc
 {
     json_auto_t *object = orphan_read_object(s->server, key);
     bool deleted = !object || is_terminating(object) || (uid && strcmp(kube_uid(object), uid) != 0);
-    visit(s, key, deleted);
+    cause_visit(s, key, deleted);
     return deleted ? NULL : json_incref(object);
 }
 
@@ -47,7 +41,7 @@ static bool is_undeleted(const struct cause_search *s, const struct resource_key
 static bool is_present(const struct cause_search *s, const struct resource_key *key, const char *uid)
 {
     bool present = orphan_exists(s->server, key, uid);
-    visit(s, key, !present);
+    cause_visit(s, key, !present);
     return present;
 }
 
@@ -155,6 +149,10 @@ static bool deletes_without_cause(const struct cause_search *s, const struct orp
         return json_at(object, "metadata", "ownerReferences") && stays(s, key, part->output->uid);
     if (orphan_is_by(part->tx, "volume-snapshot-controller"))
         return snapshot_stays(s, object);
+    if (part->kind->after_partition == SCHEMA_AFTER_DERIVED && *key->namespace) {
+        const char *service = kube_label(object, "kubernetes.io/service-name") ?: key->name;
+        return is_present(s, &(struct resource_key){"", "services", key->namespace, service}, NULL);
+    }
     return account && is_present(s, &(struct resource_key){"", "serviceaccounts", key->namespace, account},
                                  kube_annotation(object, "kubernetes.io/service-account.uid"));
 }
@@ -183,57 +181,6 @@ static bool releases_without_cause(const struct cause_search *s, const struct or
     return !strcmp(json_str_or_empty(claim, "spec", "volumeName"), part->output->key.name);
 }
 
-/* ---- effects of a workload's spec ---- */
-
-/* The name of the workload for which its controller wrote an object, the caller's; NULL: none. A StatefulSet
- * hands the claims of a surplus pod to that pod, whose name is its own with an ordinal. */
-static char *workload_name(const struct branch_workload *workload, const json_t *object)
-{
-    const json_t *owner = kube_controller(object);
-    const char *kind = json_str_or_empty(owner, "kind"), *name = json_str_or_empty(owner, "name");
-    const char *ordinal = strrchr(name, '-');
-    if (!strcmp(kind, workload->kind))
-        return mem_strdup(name);
-    return ordinal && !strcmp(kind, "Pod") ? mem_strndup(name, (size_t)(ordinal - name)) : NULL;
-}
-
-/* New claims may hold data, and the dependents of Jobs and CronJobs record which work is done. */
-static bool follows_spec(const struct branch_workload *workload, const struct orphan_part *part)
-{
-    if (!strcmp(part->tx->subresource, "status"))
-        return false;
-    if (part->verb == REPLAY_CREATE)
-        return !workload->runs_once && !json_at(part->orphan, "spec", "accessModes");
-    return !workload->runs_once || !kube_pod_terminal(part->base);
-}
-
-/* A controller's write of a spec is missing whenever the other side has written the object, and it will be
- * repeated. So what counts is the cause of that write in turn (nested). Workloads have at most two levels. */
-static bool follows_lost_spec(const struct cause_search *s, const struct orphan_part *part,
-                              const json_t *object, bool nested)
-{
-    const struct branch_workload *workload = branch_workload_of(part->tx);
-    mem_auto char *name = follows_spec(workload, part) ? workload_name(workload, object) : NULL;
-    struct orphan_writer writer;
-    struct orphan_part cause;
-    uint8_t id[TX_ID_SIZE];
-    if (!name)
-        return false;
-    const struct resource_key key = {workload->group, workload->resource, part->output->key.namespace, name};
-    orphan_writer_of(&writer, part->tx);
-    enum branch_spec spec = branch_spec_at(s->branch, s->server, &key, writer.time_us, id);
-    if (spec != BRANCH_SPEC_UNCHANGED)
-        visit(s, &key, spec == BRANCH_SPEC_KEPT);
-    struct tx *tx =
-        spec == BRANCH_SPEC_LOST && !nested ? orphan_part_read(s->server, &cause, id, &key) : NULL;
-    if (!tx)
-        return spec == BRANCH_SPEC_LOST;
-    bool lost = !branch_workload_of(tx) || follows_lost_spec(s, &cause, cause.orphan, true);
-    orphan_part_close(&cause);
-    tx_free(tx);
-    return lost;
-}
-
 /* ---- all effects ---- */
 
 static bool acts_without_cause(const struct cause_search *s, const struct orphan_part *part)
@@ -242,8 +189,10 @@ static bool acts_without_cause(const struct cause_search *s, const struct orphan
     json_auto_t *object = part->orphan || *kube_name(part->base)
                               ? json_incref(part->orphan ?: part->base)
                               : orphan_read_object(s->server, &part->output->key);
+    if (cause_spec_is_lost(s, part, object))
+        return true;
     if (branch_workload_of(part->tx))
-        return follows_lost_spec(s, part, object, false);
+        return false;
     if (merge_class_of(&part->output->key) == MERGE_VOLUME && releases_without_cause(s, part, object))
         return true;
     if (part->verb == REPLAY_DELETE)

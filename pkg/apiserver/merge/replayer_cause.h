@@ -23,4 +23,15 @@ struct cause_search {
 /* Whether a transaction is the effect of something that the merged state lacks. */
 bool orphan_lacks_cause(const struct cause_search *search, const struct tx *tx);
 
+static inline void cause_visit(const struct cause_search *search, const struct resource_key *key, bool found)
+{
+    if (search->visit)
+        search->visit(search->arg, key, found);
+}
+
+/* The same question for the effects of a spec, of labels and of taints (replayer_cause_spec.c). object: the
+ * newest version that the part has. */
+bool cause_spec_is_lost(const struct cause_search *search, const struct orphan_part *part,
+                        const json_t *object);
+
 #endif

@@ -156,6 +156,7 @@ enum orphan_policy orphan_policy_of(const struct orphan_part *part);
 bool orphan_is_by_controller(const struct tx *tx);
 /* By the built-in controller with this service account. */
 bool orphan_is_by(const struct tx *tx, const char *account);
+bool orphan_is_by_scheduler(const struct tx *tx);
 /* By a controller, the scheduler, a kubelet or the API server. */
 bool orphan_is_by_component(const struct tx *tx);
 /* Whether its user has only the rights that somebody has given him: no administrator, and no component. */

@@ -37,9 +37,14 @@ bool orphan_is_by(const struct tx *tx, const char *account)
            !strcmp(tx->user + strlen(ACCOUNT_PREFIX), account);
 }
 
+bool orphan_is_by_scheduler(const struct tx *tx)
+{
+    return !strcmp(tx->user, SCHEDULER);
+}
+
 bool orphan_is_by_component(const struct tx *tx)
 {
-    return orphan_is_by_controller(tx) || !strcmp(tx->user, SCHEDULER) ||
+    return orphan_is_by_controller(tx) || orphan_is_by_scheduler(tx) ||
            !strcmp(tx->user, ORPHAN_API_SERVER) || !strncmp(tx->user, NODE_PREFIX, strlen(NODE_PREFIX));
 }
 
@@ -109,9 +114,9 @@ enum orphan_policy orphan_policy_of(const struct orphan_part *part)
     if (!strcmp(tx->subresource, "binding"))
         return ORPHAN_BIND;
     /* Pods run with these devices. */
-    if (user_is(part, SCHEDULER) && kind_rules(part->kind)->has_alone)
+    if (orphan_is_by_scheduler(tx) && kind_rules(part->kind)->has_alone)
         return ORPHAN_QUIET;
-    if (user_is(part, SCHEDULER))
+    if (orphan_is_by_scheduler(tx))
         return changes(part) ? ORPHAN_DROP : ORPHAN_AS_IS;
     if (orphan_is_by_controller(tx) || is_replication_by_agent(part))
         return is_one_sided(part) ? ORPHAN_DROP : as_is(part);

@@ -148,3 +148,32 @@ bool placement_tolerates(const json_t *pod, const json_t *taints, bool running)
     }
     return true;
 }
+
+static const char *named_node(const json_t *term)
+{
+    size_t i;
+    json_t *field;
+    json_array_foreach(json_object_get(term, "matchFields"), i, field)
+    {
+        const json_t *values = json_object_get(field, "values");
+        if (!strcmp(json_str_or_empty(field, "key"), "metadata.name") &&
+            !strcmp(json_str_or_empty(field, "operator"), "In") && json_array_size(values) == 1)
+            return json_or_empty_(json_array_get(values, 0));
+    }
+    return "";
+}
+
+const char *placement_node_of(const json_t *pod)
+{
+    const char *node = json_str_or_empty(pod, "spec", "nodeName");
+    size_t i;
+    json_t *term;
+    json_array_foreach(json_at(pod, "spec", "affinity", "nodeAffinity",
+                               "requiredDuringSchedulingIgnoredDuringExecution", "nodeSelectorTerms"),
+                       i, term)
+    {
+        if (!*node)
+            node = named_node(term);
+    }
+    return node;
+}

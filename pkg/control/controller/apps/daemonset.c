@@ -10,6 +10,7 @@
 #include "controller/apps/history.h"
 #include "controller/backoff.h"
 #include "controller/pod_control.h"
+#include "helpers/placement.h"
 
 #include <string.h>
 
@@ -96,7 +97,7 @@ static void judge_ended(struct daemonset_controller *c, const struct daemonset_v
     json_array_foreach(plan->ended, i, pod)
     {
         bool failed = !strcmp(json_str_or_empty(pod, "status", "phase"), "Failed");
-        const char *node = daemonset_pod_node(pod);
+        const char *node = placement_node_of(pod);
         mem_auto char *name = mem_printf("%s/%lld/%s", kube_uid(view->ds),
                                          (long long)json_int_or(0, view->ds, "metadata", "generation"), node);
         int64_t wait_us = failed ? backoffs_ask(&c->failed_pods, name, view->now_us) : 0;

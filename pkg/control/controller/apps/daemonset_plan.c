@@ -82,34 +82,6 @@ json_t *daemonset_pod(const struct daemonset_view *view, const char *node, json_
     return pod;
 }
 
-static const char *named_node(const json_t *term)
-{
-    size_t i;
-    json_t *field;
-    json_array_foreach(json_object_get(term, "matchFields"), i, field)
-    {
-        const json_t *values = json_object_get(field, "values");
-        if (!strcmp(json_str_or_empty(field, "key"), "metadata.name") &&
-            !strcmp(json_str_or_empty(field, "operator"), "In") && json_array_size(values) == 1)
-            return json_or_empty_(json_array_get(values, 0));
-    }
-    return "";
-}
-
-const char *daemonset_pod_node(const json_t *pod)
-{
-    const char *node = json_str_or_empty(pod, "spec", "nodeName");
-    size_t i;
-    json_t *term;
-    json_array_foreach(json_at(pod, "spec", "affinity", "nodeAffinity", REQUIRED, "nodeSelectorTerms"), i,
-                       term)
-    {
-        if (!*node)
-            node = named_node(term);
-    }
-    return node;
-}
-
 /* ---- nodes ---- */
 
 /* Of several pods on a node the first counts: one that is bound, then the oldest. */
@@ -148,7 +120,7 @@ static json_t *by_node(const json_t *pods)
     json_array_foreach(pods, i, pod)
     {
         if (!kube_pod_terminal(pod) || !kube_deleting(pod))
-            json_array_append(json_array_ensure(nodes, daemonset_pod_node(pod)), pod);
+            json_array_append(json_array_ensure(nodes, placement_node_of(pod)), pod);
     }
     return nodes;
 }
@@ -271,7 +243,7 @@ static void remove_lost(const struct daemonset_view *view, struct daemonset_plan
     json_t *pod;
     json_array_foreach(view->pods, i, pod)
     {
-        const char *node = daemonset_pod_node(pod);
+        const char *node = placement_node_of(pod);
         if (!*json_str_or_empty(pod, "spec", "nodeName") && !kube_deleting(pod) && *node &&
             !has_node(plan, node))
             json_array_append(plan->remove, pod);

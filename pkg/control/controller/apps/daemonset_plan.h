@@ -38,8 +38,6 @@ void daemonset_plan_free(struct daemonset_plan *plan);
 
 /* The pod of a node. Takes reference over, as pod_from_template does. */
 json_t *daemonset_pod(const struct daemonset_view *view, const char *node, json_t *reference);
-/* The node that a pod is on, or is meant for; "" when it does not say. */
-const char *daemonset_pod_node(const json_t *pod);
 
 /* The status that the set should have. *due_us: when time alone makes a further pod available; 0: never. */
 json_t *daemonset_status(const struct daemonset_view *view, int64_t *due_us);

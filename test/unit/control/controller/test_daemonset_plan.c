@@ -6,6 +6,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "controller/apps/daemonset_plan.h"
+#include "helpers/placement.h"
 
 #define NOW 1000000000000 /* 1970-01-12T13:46:40Z */
 #define LONG_AGO "1970-01-12T13:00:00Z"
@@ -184,7 +185,7 @@ static void test_pod_of_a_node(void **state)
     assert_true(json_equal(json_at(pod, "spec", "affinity"), affinity));
     assert_true(json_equal(json_at(pod, "metadata", "labels"), labels));
     assert_int_equal(json_array_size(json_at(pod, "spec", "tolerations")), 7);
-    assert_string_equal(daemonset_pod_node(pod), "a");
+    assert_string_equal(placement_node_of(pod), "a");
 }
 
 static void test_rolling_in_place(void **state)
