@@ -96,6 +96,25 @@ static void test_contents_that_exceed_a_block(void **state)
     check_namespace(1000, true);
 }
 
+static void test_the_reclaim_policy_of_a_volume(void **state)
+{
+    (void)state;
+    secrets = 0;
+    for (int revoked = 0; revoked < 2; revoked++) {
+        cut(make_shop);
+        act_as("bob");
+        change("persistentvolumes", "", "disk", "{'spec':{'persistentVolumeReclaimPolicy':'Delete'}}");
+        act_as("admin");
+        api_do(&s.loser, 200, API_DELETE, "persistentvolumeclaims", "shop", "data", NULL);
+        change("persistentvolumeclaims", "shop", "data", "{'metadata':{'finalizers':null}}");
+        act_as("system:node:a");
+        api_do(&s.loser, 200, API_DELETE, "persistentvolumes", "", "disk", NULL);
+        heal_with_bob(revoked);
+        assert_int_equal(count(&s.winner, "persistentvolumes", ""), revoked);
+        end();
+    }
+}
+
 static void test_the_conflict_names_other_programs(void **state)
 {
     (void)state;
@@ -438,6 +457,53 @@ static void test_the_limit_of_an_autoscaler(void **state)
     }
 }
 
+static void make_finished_job(struct api_fixture *side)
+{
+    make_users(side);
+    create(
+        side, "jobs",
+        "{'metadata':{'name':'w','finalizers':['example.com/f']},'spec':{'completions':0,'template':{'spec':{"
+        "'restartPolicy':'Never','containers':[{'name':'c','image':'i'}]}}}}");
+}
+
+static void test_the_time_to_live_of_a_job(void **state)
+{
+    (void)state;
+    for (int revoked = 0; revoked < 2; revoked++) {
+        cut(make_finished_job);
+        act_as("bob");
+        patch(&s.loser, "jobs", "w", "{'spec':{'ttlSecondsAfterFinished':0}}");
+        reconcile(&s.loser, "jobs", 0);
+        act_as("operator");
+        patch(&s.loser, "jobs", "w", "{'metadata':{'finalizers':null}}");
+        heal_with_bob(revoked);
+        assert_int_equal(exists(&s.winner, "jobs", "default", "w"), revoked);
+        json_auto_t *job = revoked ? get("jobs", "w") : NULL;
+        assert_int_equal(kube_has_finalizer(job, "example.com/f"), revoked);
+        end();
+    }
+}
+
+static void test_scale_to_zero(void **state)
+{
+    (void)state;
+    workload = workloads;
+    for (int revoked = 0; revoked < 2; revoked++) {
+        cut(make_workload);
+        json_auto_t *sets = api_ok(&s.loser, 200, API_LIST, "replicasets", "default", "", NULL);
+        act_as("bob");
+        patch(&s.loser, "deployments", "w", "{'metadata':{'annotations':{'katena.io/idle-after':'1s'}}}");
+        act_as(ACCOUNT "deployment-controller");
+        patch(&s.loser, "replicasets", kube_name(json_array_get(json_at(sets, "items"), 0)),
+              "{'metadata':{'annotations':{'katena.io/asleep':'Restart'}}}");
+        act_as(ACCOUNT "replicaset-controller");
+        api_do(&s.loser, 200, API_DELETE_COLLECTION, "pods", "default", "", NULL);
+        confirm_deletions();
+        heal_to_one_side(revoked);
+        end();
+    }
+}
+
 /* ---- the pods of a workload ---- */
 
 /* The caller's. */
@@ -650,6 +716,7 @@ static void test_the_endpoints_of_a_service(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_contents_of_a_namespace),
     cmocka_unit_test(test_contents_that_exceed_a_block),
+    cmocka_unit_test(test_the_reclaim_policy_of_a_volume),
     cmocka_unit_test(test_the_conflict_names_other_programs),
     cmocka_unit_test(test_the_objects_of_a_definition),
     cmocka_unit_test(test_the_token_of_an_account),
@@ -662,6 +729,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_end_of_a_pod_that_a_user_deleted),
     cmocka_unit_test(test_a_deadline_of_a_job),
     cmocka_unit_test(test_the_limit_of_an_autoscaler),
+    cmocka_unit_test(test_the_time_to_live_of_a_job),
+    cmocka_unit_test(test_scale_to_zero),
     cmocka_unit_test(test_the_replacement_of_a_pod),
     cmocka_unit_test(test_the_surplus_after_an_adoption),
     cmocka_unit_test(test_a_preemption),

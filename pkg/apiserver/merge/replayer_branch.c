@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "helpers/partition/eviction.h"
+#include "helpers/sleep.h"
 #include "merge/merge_plan.h"
 #include "merge/replayer_draft.h"
 #include "merge/replayer_triggers.h"
@@ -91,6 +92,14 @@ static json_t *spec_only(const json_t *object)
     return json_pack("{s{} sO*}", "metadata", "spec", json_at(object, "spec"));
 }
 
+static json_t *spec_and_sleep(const json_t *workload)
+{
+    const json_t *annotations = json_at(workload, "metadata", "annotations");
+    return json_pack("{s{s{sO* sO*}} sO*}", "metadata", "annotations", SLEEP_IDLE_AFTER,
+                     json_at(annotations, SLEEP_IDLE_AFTER), SLEEP_ASLEEP, json_at(annotations, SLEEP_ASLEEP),
+                     "spec", json_at(workload, "spec"));
+}
+
 static json_t *labels_and_taints(const json_t *node)
 {
     return json_pack("{s{sO*} s{sO*}}", "metadata", "labels", json_at(node, "metadata", "labels"), "spec",
@@ -119,7 +128,7 @@ static spec_fn spec_of(const struct resource_key *key)
     for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++)
         if (!strcmp(key->resource, others[i].resource) && !strcmp(key->group, others[i].group))
             return others[i].spec;
-    return is_workload(key) ? spec_only : NULL;
+    return is_workload(key) ? spec_and_sleep : NULL;
 }
 
 static bool changes_spec(const struct orphan_part *part)

@@ -37,7 +37,8 @@ enum branch_spec {
 
 /* What the merge has made of the changes of an object's spec that were accepted before time_us, as of the
  * open draft. Unless it is unchanged, id is set to the last of these changes. A user's deletion is one. The
- * spec of a node is its labels and taints here, and that of a pod its labels and owners. */
+ * spec of a node is its labels and taints here, and that of a pod its labels and owners. That of a workload
+ * includes its annotations for scale to zero. */
 enum branch_spec branch_spec_at(struct branch *branch, struct api_server *server,
                                 const struct resource_key *key, int64_t time_us, uint8_t id[TX_ID_SIZE]);
 

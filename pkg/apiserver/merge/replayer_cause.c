@@ -181,6 +181,17 @@ static bool releases_without_cause(const struct cause_search *s, const struct or
     return !strcmp(json_str_or_empty(claim, "spec", "volumeName"), part->output->key.name);
 }
 
+static bool is_disposable(const json_t *volume)
+{
+    return !strcmp(json_str_or_empty(volume, "spec", "persistentVolumeReclaimPolicy"), "Delete");
+}
+
+static bool reclaims_without_cause(const struct cause_search *s, const struct orphan_part *part)
+{
+    json_auto_t *volume = orphan_read_object(s->server, &part->output->key);
+    return part->verb == REPLAY_DELETE && is_disposable(part->base) && volume && !is_disposable(volume);
+}
+
 /* ---- all effects ---- */
 
 static bool acts_without_cause(const struct cause_search *s, const struct orphan_part *part)
@@ -193,7 +204,8 @@ static bool acts_without_cause(const struct cause_search *s, const struct orphan
         return true;
     if (branch_workload_of(part->tx))
         return false;
-    if (merge_class_of(&part->output->key) == MERGE_VOLUME && releases_without_cause(s, part, object))
+    if (merge_class_of(&part->output->key) == MERGE_VOLUME &&
+        (releases_without_cause(s, part, object) || reclaims_without_cause(s, part)))
         return true;
     if (part->verb == REPLAY_DELETE)
         return orphan_is_by_controller(part->tx) && deletes_without_cause(s, part, object);

@@ -235,5 +235,7 @@ bool cause_spec_is_lost(const struct cause_search *s, const struct orphan_part *
         return any_is_lost(
             s, part, (struct resource_key){"autoscaling", "horizontalpodautoscalers", key->namespace, ""},
             triggers_autoscalers(branch_triggers(s->branch), part));
+    if (orphan_is_by(part->tx, "ttl-after-finished-controller"))
+        return is_lost(s, part, key);
     return orphan_is_pod(key) && part->verb == REPLAY_DELETE && evicts_without_cause(s, part, object);
 }
