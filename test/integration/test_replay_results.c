@@ -449,6 +449,34 @@ static void test_both_created_a_definition_again(void **state)
     assert_conflict(NULL, NULL);
 }
 
+/* Until its watches are released, the loser serves the kinds of the abandoned branch. */
+static void test_a_finalizer_counts_although_the_loser_has_no_definition(void **state)
+{
+    (void)state;
+    json_auto_t *finalizer = jq("{'metadata':{'finalizers':['example.com/backup']}}");
+    const struct client_request request = {.verb = CLIENT_PATCH,
+                                           .resource = {"test.katena.io", "v1", "crates"},
+                                           .namespace = "default",
+                                           .name = "box",
+                                           .body = finalizer,
+                                           .patch = CLIENT_PATCH_MERGE};
+    json_decref(define_crates(WINNER));
+    assert_int_equal(ask_crate(WINNER, CLIENT_CREATE, "box"), 0);
+    cut();
+    struct client *client = api_local_client(api[WINNER].server, "admin", api_masters, 2);
+    assert_int_equal(client_do(client, &request, NULL, NULL), 0);
+    api_local_client_free(client);
+    assert_int_equal(ask_crate(LOSER, CLIENT_DELETE, "box"), 0);
+    patch(LOSER, "configmaps", "default", "c", "{'data':{'a':'loser'}}");
+    delete (LOSER, CRD_RESOURCE, "", "crates.test.katena.io");
+    act_as(LOSER, "controller", controllers, 2);
+    patch(LOSER, CRD_RESOURCE, "", "crates.test.katena.io", "{'metadata':{'finalizers':null}}");
+    act_as_admin(LOSER);
+    heal();
+    assert_int_equal(ask_crate(WINNER, CLIENT_GET, "box"), 0);
+    assert_conflict(NULL, NULL);
+}
+
 #define SERVICE \
     "{'metadata':{'name':'web'},'spec':{'type':'NodePort','ports':[{'port':80,'nodePort':30080}]}}"
 
@@ -745,6 +773,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_the_loser_created_a_definition_again),
     CASE(test_the_winner_created_a_definition_again),
     CASE(test_both_created_a_definition_again),
+    CASE(test_a_finalizer_counts_although_the_loser_has_no_definition),
     CASE(test_new_objects_take_the_names_of_old_ones),
     CASE(test_a_merge_that_exceeds_a_block),
     CASE(test_what_a_transient_binding_allowed_stays),

@@ -2,6 +2,7 @@
 #include "merge/replayer_internal.h"
 
 #include "base/mem.h"
+#include "merge/replayer_kinds.h"
 #include "object/registry.h"
 
 const char *orphan_alias_of(const struct orphan_aliases *aliases, const char *uid)
@@ -32,5 +33,6 @@ void orphan_aliases_clear(struct orphan_aliases *aliases)
     free(aliases->items);
     json_decref(aliases->created);
     json_decref(aliases->batch);
+    orphan_kind_cache_free(&aliases->kinds);
     *aliases = (struct orphan_aliases){.branch = aliases->branch};
 }

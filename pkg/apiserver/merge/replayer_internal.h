@@ -47,6 +47,7 @@ struct orphan_aliases {
     size_t count;
     json_t *created;       /* a set: the UIDs of the objects that the orphans so far create; NULL: none */
     json_t *batch;         /* what replayer_batch.c keeps for as long; NULL: nothing */
+    struct buf kinds;      /* the cache of replayer_kinds.h */
     struct branch *branch; /* borrowed, and not cleared with the rest; NULL: none */
 };
 

@@ -14,6 +14,7 @@
 #include "merge/merge_plan.h"
 #include "merge/replayer_draft.h"
 #include "merge/replayer_finalizer.h"
+#include "merge/replayer_kinds.h"
 #include "state/contents.h"
 
 #define IDLE_ROUNDS_MAX 4 /* in which nothing could be deleted */
@@ -23,6 +24,7 @@ struct clearing {
     struct draft *draft;
     const struct tx *creation;
     struct state_snapshot *snapshot;
+    struct buf kinds; /* see orphan_kind_refresh */
 };
 
 bool orphan_name_is_held(struct api_server *server, const struct tx *tx)
@@ -71,7 +73,7 @@ void orphan_draft_removal(struct api_server *server, struct draft *draft, const 
     json_auto_t *current = orphan_read_object(server, key);
     if (kube_has_finalizer(current, FINALIZER_ORPHAN))
         orphan_find_dependent(server, current, draft_release,
-                              &(struct clearing){server, draft, creation, NULL});
+                              &(struct clearing){.server = server, .draft = draft, .creation = creation});
     struct tx *tx = orphan_removal(server, key, kube_uid(current), NULL);
     make_way_for(tx, creation);
     draft_add(draft, tx, false, NULL);
@@ -85,6 +87,7 @@ static void draft_deletion(struct clearing *c, const struct state_object *state)
     static const struct deletion_wish now = {.grace_s = 0, .policy = "Background"};
     kind_set_auto const struct kind_set *kinds = kinds_now(c->server->kinds);
     const struct schema_kind *kind = kind_set_by_resource(kinds, state->key.group, NULL, state->key.resource);
+    orphan_kind_refresh(c->server, &c->kinds, &kinds, &kind);
     json_auto_t *live = kind ? object_parse(c->server, state, NULL) : NULL, *marked = NULL;
     enum deletion outcome = live ? deletion_decide(kind, live, &now, clock_wall_us(), &marked) : DELETION_NOW;
     struct tx *tx = outcome == DELETION_NOW ? orphan_removal(c->server, &state->key, state->uid, NULL)
@@ -135,6 +138,7 @@ static void draft_contents(struct clearing *c)
         visit_all(c, group ?: "", resource, NULL);
     }
     ops->snapshot_end(c->snapshot);
+    orphan_kind_cache_free(&c->kinds);
 }
 
 /* Returns how many came in; -1: this node cannot write at the moment. */
@@ -168,7 +172,7 @@ static int empty_container(struct clearing *c)
 int orphan_free_name(struct api_server *server, struct orphan_conflicts *conflicts, struct draft *draft,
                      const struct tx *creation, uint64_t fork_rv)
 {
-    struct clearing c = {server, draft, creation, NULL};
+    struct clearing c = {.server = server, .draft = draft, .creation = creation};
     enum merge_class class = merge_class_of(&creation->outputs[0].key);
     json_auto_t *intent = orphan_intent(creation);
     if (orphan_revoked(server, conflicts, creation, intent, fork_rv) ||

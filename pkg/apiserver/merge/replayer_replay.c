@@ -17,6 +17,7 @@
 #include "merge/replayer_eviction.h"
 #include "merge/replayer_finalizer.h"
 #include "merge/replayer_generation.h"
+#include "merge/replayer_kinds.h"
 #include "merge/replayer_lease.h"
 #include "merge/replayer_lock.h"
 #include "merge/replayer_owner.h"
@@ -411,6 +412,7 @@ static void replay_part(struct orphan_attempt *a, size_t index)
         lost(o, unreadable);
         return;
     }
+    orphan_kind_refresh(a->server, &a->aliases->kinds, &o->part.kinds, &o->part.kind);
     follow_alias(a, &o->part);
     o->goes = orphan_lost_namespace(a->server, &o->part, a->fork_rv)
                   ?: orphan_lost_definition(a->server, a->aliases, a->conflicts, &o->part, a->fork_rv);
@@ -612,6 +614,7 @@ void orphan_tell_past(struct api_server *server, struct orphan_aliases *aliases,
         o->tell = o->part.policy == ORPHAN_MERGE;
         if (!o->tell)
             continue;
+        orphan_kind_refresh(server, &aliases->kinds, &o->part.kinds, &o->part.kind);
         follow_alias(&a, &o->part);
         orphan_redirect_owners(server, aliases, &o->part);
         if (!o->part.orphan && o->part.verb != REPLAY_DELETE)
