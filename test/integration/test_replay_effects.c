@@ -107,10 +107,13 @@ static void test_the_reclaim_policy_of_a_volume(void **state)
         act_as("admin");
         api_do(&s.loser, 200, API_DELETE, "persistentvolumeclaims", "shop", "data", NULL);
         change("persistentvolumeclaims", "shop", "data", "{'metadata':{'finalizers':null}}");
-        act_as("system:node:a");
+        act_as("system:kube-local-volumes");
         api_do(&s.loser, 200, API_DELETE, "persistentvolumes", "", "disk", NULL);
+        change("persistentvolumes", "", "disk", "{'metadata':{'finalizers':null}}");
         heal_with_bob(revoked);
         assert_int_equal(count(&s.winner, "persistentvolumes", ""), revoked);
+        json_auto_t *list = conflicts();
+        assert_null(strstr(json_str_or_empty(json_array_get(list, 0), "reason"), "not undone"));
         end();
     }
 }

@@ -348,7 +348,8 @@ void branch_add(struct branch *branch, struct api_server *server, uint64_t numbe
             note_spec(branch, &part, writer.time_us);
         if (has_spec || may_trigger)
             triggers_note(&branch->triggers, &part, writer.time_us);
-        if (by_client)
+        /* What a built-in provisioner did to a volume is dropped with its cause. */
+        if (by_client && !(part.policy == ORPHAN_AS_IS && merge_class_of(key) == MERGE_VOLUME))
             note_reactions(branch, &part, &writer);
         orphan_part_close(&part);
     }
