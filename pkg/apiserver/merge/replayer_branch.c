@@ -112,10 +112,16 @@ static json_t *labels_and_owners(const json_t *pod)
                      "ownerReferences", json_at(pod, "metadata", "ownerReferences"));
 }
 
+static json_t *rules_only(const json_t *role)
+{
+    return json_pack("{s{} sO* sO*}", "metadata", "rules", json_at(role, "rules"), "aggregationRule",
+                     json_at(role, "aggregationRule"));
+}
+
 /* Reduces an object to the fields that controllers act on. The caller's. */
 typedef json_t *(*spec_fn)(const json_t *object);
 
-/* NULL: no controller that deletes anything acts on a spec of this kind. */
+/* NULL: no write is dropped for want of a spec of this kind. */
 static spec_fn spec_of(const struct resource_key *key)
 {
     static const struct {
@@ -124,6 +130,8 @@ static spec_fn spec_of(const struct resource_key *key)
     } others[] = {{"", "nodes", labels_and_taints},
                   {"", "pods", labels_and_owners},
                   {"autoscaling", "horizontalpodautoscalers", spec_only},
+                  {"rbac.authorization.k8s.io", "roles", rules_only},
+                  {"rbac.authorization.k8s.io", "clusterroles", rules_only},
                   {"resource.k8s.io", "devicetaintrules", spec_only}};
     for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++)
         if (!strcmp(key->resource, others[i].resource) && !strcmp(key->group, others[i].group))
@@ -256,6 +264,15 @@ enum branch_spec branch_spec_at(struct branch *branch, struct api_server *server
     orphan_part_close(&last);
     tx_free(tx);
     return write->verdict;
+}
+
+bool branch_last_write(struct branch *branch, const struct resource_key *key, int64_t time_us,
+                       uint8_t id[TX_ID_SIZE])
+{
+    const struct spec_write *write = find_history(branch, key, time_us).last;
+    if (write)
+        memcpy(id, write->id, TX_ID_SIZE);
+    return write;
 }
 
 /* ---- the reactions of other clients ---- */

@@ -42,6 +42,10 @@ enum branch_spec {
 enum branch_spec branch_spec_at(struct branch *branch, struct api_server *server,
                                 const struct resource_key *key, int64_t time_us, uint8_t id[TX_ID_SIZE]);
 
+/* The last of those changes alone; false: there is none. The spec of a role is its rules. */
+bool branch_last_write(struct branch *branch, const struct resource_key *key, int64_t time_us,
+                       uint8_t id[TX_ID_SIZE]);
+
 /* Borrowed until the branch is cleared; NULL: it has none. */
 const struct triggers *branch_triggers(const struct branch *branch);
 

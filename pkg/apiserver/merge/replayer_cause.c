@@ -6,6 +6,7 @@
 #include "helpers/partition/eviction.h"
 #include "merge/merge_plan.h"
 #include "merge/replayer_draft.h"
+#include "merge/replayer_grant.h"
 #include "merge/replayer_finalizer.h"
 #include "object/custom/crd.h"
 #include "object/storage.h"
@@ -240,6 +241,9 @@ static bool ends_dropped_deletion(const struct cause_search *s, const struct orp
 
 static bool lacks_cause(const struct cause_search *s, const struct orphan_part *part)
 {
+    struct resource_key role;
+    if (orphan_granted_role(&role, part)) /* if the chain refuses the role, the binding is decided again */
+        cause_visit(s, &role, true);
     /* A node may have acknowledged writes because of a fencing state. */
     if (!part->kind || replay_fencing_differs(part->kind, part->base, part->orphan))
         return false;

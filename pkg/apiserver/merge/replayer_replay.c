@@ -17,6 +17,7 @@
 #include "merge/replayer_eviction.h"
 #include "merge/replayer_finalizer.h"
 #include "merge/replayer_generation.h"
+#include "merge/replayer_grant.h"
 #include "merge/replayer_kinds.h"
 #include "merge/replayer_lease.h"
 #include "merge/replayer_lock.h"
@@ -419,8 +420,9 @@ static void replay_part(struct orphan_attempt *a, size_t index)
     if (o->goes)
         return;
     read_current(a, o);
-    if (a->revoked) {
-        lose(o, a->revoked);
+    const char *refusal = a->revoked ?: orphan_grants_more(a->server, a->aliases->branch, &o->part);
+    if (refusal) {
+        lose(o, refusal);
         return;
     }
     o->goes = orphan_goes_along(a->server, &o->part, a->fork_rv);

@@ -11,6 +11,7 @@
 #include "merge/replayer_batch.h"
 #include "merge/replayer_cause.h"
 #include "merge/replayer_draft.h"
+#include "merge/replayer_grant.h"
 #include "merge/replayer_generation.h"
 #include "merge/replayer_owner.h"
 #include "validator/registry.h"
@@ -35,6 +36,7 @@ void replayer_sort_out(struct api_orphans *o, struct trial *trial)
         orphan_part_open(o->server, &part, trial->tx, i);
         trial->skip_as_is |= orphan_batch_sort(o->server, &o->aliases, &part, trial->fork_rv);
         trial->skip_as_is |= orphan_redirect_owners(o->server, &o->aliases, &part);
+        trial->skip_as_is |= orphan_grants_more(o->server, o->aliases.branch, &part) != NULL;
         trial->joins |= registry_is_key(&part.output->key) && !strcmp(trial->tx->verb, "create");
         trial->dropped &= part.policy == ORPHAN_DROP;
         trial->tells |= part.policy == ORPHAN_MERGE;
