@@ -125,7 +125,9 @@ static void note_nomination(struct triggers *t, const struct orphan_part *part, 
 const char *triggers_find_preemptor(const struct triggers *t, const char *node, int64_t time_us,
                                     struct resource_key *key)
 {
-    const json_t *nominations = t ? json_object_get(t->nominations, node) : NULL;
+    if (!t)
+        return NULL;
+    const json_t *nominations = json_object_get(t->nominations, node);
     for (size_t i = json_array_size(nominations); i-- > 0;) {
         const json_t *item = json_array_get(nominations, i);
         const char *uid = json_str_or_empty(item, "uid");
