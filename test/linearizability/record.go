@@ -15,11 +15,12 @@ import (
 )
 
 // The search takes exponential time in the number of concurrent operations, and a write with an unknown outcome is
-// concurrent with all later ones. So the clients regularly go on to a new group of objects.
+// concurrent with all later ones. So the clients regularly go on to a new group of objects. A write counts as uncertain
+// from its start, since any number of them could otherwise begin while the servers stall.
 const (
 	groupSize         = 4
 	groupRequestsMax  = 300
-	groupUncertainMax = 8
+	groupUncertainMax = 8 // besides one write of each client
 )
 
 // Only so many objects of a group are written through an endpoint that is known to be cut off. The others keep the exact model.
@@ -30,6 +31,8 @@ const untilMax = 5 * time.Minute // the test that should create the file may hav
 type group struct {
 	name    string
 	objects []string
+
+	requests, uncertain int // under the recorder's mutex
 }
 
 func newGroup(number int) *group {
@@ -47,13 +50,12 @@ type recorder struct {
 	stalls   []stalls       // by endpoint
 	working  sync.WaitGroup // the clients, and their overdue requests
 
-	mutex               sync.Mutex
-	waited              time.Duration // for the file of -until
-	operations          []operation
-	tally               *tally
-	group               *group
-	groups              int
-	requests, uncertain int // in this group
+	mutex      sync.Mutex
+	waited     time.Duration // for the file of -until
+	operations []operation
+	tally      *tally
+	group      *group
+	groups     int
 }
 
 // progress returns what has not yet succeeded often enough.
@@ -71,15 +73,16 @@ func (r *recorder) currentGroup() *group {
 	if extra := time.Since(r.start) - r.waited - r.duration; extra >= r.patience || extra >= 0 && r.progress() == nil {
 		return nil
 	}
-	if r.group == nil || r.requests >= groupRequestsMax || r.uncertain >= groupUncertainMax {
+	if r.group == nil || r.group.requests >= groupRequestsMax || r.group.uncertain >= groupUncertainMax+r.clients {
 		r.groups++
-		r.group, r.requests, r.uncertain = newGroup(r.groups), 0, 0
+		r.group = newGroup(r.groups)
 	}
 	return r.group
 }
 
 // perform makes the operation's request, and records it with its response.
 func (r *recorder) perform(c *connection, o operation) operation {
+	r.begin(o)
 	o.call = time.Since(r.start)
 	o.response = c.do(o.request)
 	o.done = time.Since(r.start)
@@ -109,6 +112,15 @@ func (r *recorder) attempt(c *connection, o operation) (operation, bool) {
 	return o, o.definite() && !(r.mode == mergeWarnings && o.response.warned)
 }
 
+func (r *recorder) begin(o operation) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	o.group.requests++
+	if !o.verb.reads() {
+		o.group.uncertain++
+	}
+}
+
 func (r *recorder) add(o operation) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -122,9 +134,8 @@ func (r *recorder) add(o operation) {
 	} else {
 		r.tally.add(o)
 	}
-	r.requests++
-	if o.uncertain() {
-		r.uncertain++
+	if !o.verb.reads() && !o.uncertain() {
+		o.group.uncertain--
 	}
 }
 
