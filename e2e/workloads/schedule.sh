@@ -7,7 +7,7 @@
 #   FAULTS=...    of dead-switch, power-cut, slow-link, wrong-clock, disk-stall and damage, those that may be
 #                 drawn; all by default
 #   OUTAGE=N      every heal has a power cut, of so many seconds; with 15 the other nodes take pods and volumes over
-#   KEEP_LOGS=DIR keeps the last cluster's logs, records, objects and rows
+#   KEEP_LOGS=DIR keeps the last cluster's logs, records, objects and rows; those of a failure go to FAILURE_LOGS otherwise
 #   ELECTOR=PATH  the program of test/elector, of which each node gets one
 . "$ROOT/e2e/lib/faults.sh"
 . "$ROOT/e2e/workloads/manifests.sh"
@@ -302,6 +302,7 @@ keep_state() {
 }
 
 schedule_end() {
+    [ $? = 0 ] || : "${KEEP_LOGS:=${FAILURE_LOGS:-}}"
     [ ${#ELECTORS[@]} = 0 ] || kill "${ELECTORS[@]}" || true
     [ -z "${KEEP_LOGS:-}" ] || keep_state "$KEEP_LOGS"
     faults_finish
