@@ -64,7 +64,8 @@ static void merge(struct replay_decision *out, const struct replay_case *c, cons
     struct replay_walk walk = {.out = out, .kind = c->kind, .created = created};
     if (c->verb == REPLAY_CHANGE)
         walk.authors = c->authors;
-    struct replay_three v = {base, orphan, c->current};
+    json_auto_t *aligned = replay_align_taints(c, base, orphan);
+    struct replay_three v = {aligned ?: base, orphan, c->current};
     json_auto_t *shared = merge_root(&walk, v);
     walk_free(&walk);
     if (replay_same(shared, c->current))

@@ -53,6 +53,10 @@ bool replay_has_rival(const struct replay_case *c);
 /* Whether anybody has changed anything since the base, its status included. */
 bool replay_has_changed(const struct replay_case *c);
 
+/* A node's taints are one value, but controllers change it in every partition. If the orphan has changed only
+ * those of users, it gets the controllers' current ones, and so does the copy of base that is returned. */
+json_t *replay_align_taints(const struct replay_case *c, const json_t *base, json_t *orphan);
+
 /* The merged value, a new reference; NULL: absent. */
 json_t *replay_merge(struct replay_walk *walk, struct replay_place place, struct replay_three v);
 

@@ -117,6 +117,50 @@ bool replay_has_rival(const struct replay_case *c)
            !same_status(c->base, c->orphan) && same_edits(c->kind, c->base, c->orphan);
 }
 
+/* The taints that controllers maintain, or the others; the caller's. */
+static json_t *taints_of(const json_t *object, bool of_controllers)
+{
+    json_t *out = json_array(), *taint;
+    size_t i;
+    json_array_foreach(json_at(object, "spec", "taints"), i, taint)
+    {
+        if (is_listed(controller_taints, json_str_or_empty(taint, "key")) == of_controllers)
+            json_array_append(out, taint);
+    }
+    return out;
+}
+
+static bool same_taints(const json_t *a, const json_t *b, bool of_controllers)
+{
+    json_auto_t *x = taints_of(a, of_controllers), *y = taints_of(b, of_controllers);
+    return json_equal(x, y);
+}
+
+/* Gives the object the controllers' taints of current. */
+static void follow_taints(json_t *object, const json_t *current)
+{
+    json_auto_t *taints = taints_of(current, true), *of_users = taints_of(object, false);
+    json_t *spec = json_object_ensure(object, "spec");
+    json_array_extend(taints, of_users);
+    if (same_taints(object, current, false))
+        json_object_set_new(spec, "taints",
+                            json_deep_copy(json_at(current, "spec", "taints")) ?: json_array());
+    else
+        json_object_set(spec, "taints", taints);
+    remove_if_empty(spec, "taints");
+}
+
+json_t *replay_align_taints(const struct replay_case *c, const json_t *base, json_t *orphan)
+{
+    if (!c->kind || c->kind->custom || !base || same_taints(base, orphan, false) ||
+        !same_taints(base, orphan, true))
+        return NULL;
+    json_t *aligned = json_deep_copy(base);
+    follow_taints(aligned, c->current);
+    follow_taints(orphan, c->current);
+    return aligned;
+}
+
 static json_t *without_server_fields(const json_t *object)
 {
     json_t *out = json_deep_copy(object);
