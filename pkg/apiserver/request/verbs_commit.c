@@ -386,7 +386,8 @@ static void on_confirmed(void *arg, bool confirmed)
     struct api_call *call = arg;
     struct api_verbs *verbs = call->server->verbs;
     partition_warn(call);
-    if (!confirmed) {
+    /* The warning promises a merge, which a removed server never takes part in. */
+    if (!confirmed || (call->partition.warned && ledger_readiness(call->server->ledger) == LEDGER_REMOVED)) {
         call->rv = 0;
         partition_unconfirmed(call);
         call_reply_error(call);

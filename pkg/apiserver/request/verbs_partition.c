@@ -179,6 +179,11 @@ int partition_check_write(struct api_call *call, const struct call_write *write)
 /* Without Retry-After: a client that repeated the write by itself would report that as refused. */
 int partition_unconfirmed(struct api_call *call)
 {
+    if (ledger_readiness(call->server->ledger) == LEDGER_REMOVED)
+        return err_set(&call->err, ERR_UNAVAILABLE,
+                       "%s was removed from the cluster before this write was confirmed. It may or may not "
+                       "have taken effect. Use another server",
+                       call->server->node_name);
     struct ledger_reach reach = ledger_reach(call->server->ledger);
     return err_set(&call->err, ERR_UNAVAILABLE,
                    "the majority has not confirmed this write, as the partition policy requires: %s reaches "
