@@ -40,8 +40,9 @@ int consistency_refuse(struct api_server *server, struct err *err)
 {
     if (ledger_readiness(server->ledger) != LEDGER_READY)
         return partition_refuse_unready(server, err);
-    return err_set(err, ERR_UNAVAILABLE,
-                   "%s reaches other servers, but they have not confirmed that it has the newest writes: one "
-                   "of them may be catching up or merging. Try again, or use another server",
-                   server->node_name);
+    return err_set(
+        err, ERR_UNAVAILABLE,
+        "%s reaches other servers, but they have not confirmed that it has the newest writes: one "
+        "of them may be catching up or merging. Try again, or use another server. " PARTITION_LIST_ADVICE,
+        server->node_name);
 }

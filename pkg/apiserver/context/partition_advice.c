@@ -73,8 +73,8 @@ char *partition_advice(struct api_server *server)
 
 int partition_refuse_unready(struct api_server *server, struct err *err)
 {
-    return err_set(err, ERR_UNAVAILABLE, "%s is not ready: %s. Use another server", server->node_name,
-                   ledger_readiness_text(ledger_readiness(server->ledger)));
+    return err_set(err, ERR_UNAVAILABLE, "%s is not ready: %s. Use another server. " PARTITION_LIST_ADVICE,
+                   server->node_name, ledger_readiness_text(ledger_readiness(server->ledger)));
 }
 
 /* ---- voters without a Node ---- */

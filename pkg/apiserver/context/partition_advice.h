@@ -4,6 +4,9 @@
 
 #include "context/shared.h"
 
+/* Ends a refusal whose cause no single command removes. */
+#define PARTITION_LIST_ADVICE "To see the state of each server, run: katena node list"
+
 /* The shell command that declares a node out of service, the caller's. For a server without a Node it creates
  * one with the taint. */
 char *partition_taint_command(struct api_server *server, const char *node);

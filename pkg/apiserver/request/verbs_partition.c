@@ -185,8 +185,9 @@ int partition_unconfirmed(struct api_call *call)
                        "have taken effect. Use another server",
                        call->server->node_name);
     struct ledger_reach reach = ledger_reach(call->server->ledger);
-    return err_set(&call->err, ERR_UNAVAILABLE,
-                   "the majority has not confirmed this write, as the partition policy requires: %s reaches "
-                   "%u of %u %s. It may or may not take effect when the partition heals",
-                   call->server->node_name, reach.voters_reachable, reach.voters, quorum_noun(&reach));
+    return err_set(
+        &call->err, ERR_UNAVAILABLE,
+        "the majority has not confirmed this write, as the partition policy requires: %s reaches "
+        "%u of %u %s. It may or may not take effect when the partition heals. " PARTITION_LIST_ADVICE,
+        call->server->node_name, reach.voters_reachable, reach.voters, quorum_noun(&reach));
 }

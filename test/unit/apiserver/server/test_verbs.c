@@ -469,6 +469,7 @@ static void test_an_unconfirmed_write_says_that_it_may_take_effect(void **state)
     json_auto_t *status =
         api_ok(&f, 503, API_CREATE, "configmaps", "default", "", "{\"metadata\":{\"name\":\"a\"}}");
     assert_non_null(strstr(json_str_or_empty(status, "message"), "It may or may not take effect"));
+    assert_non_null(strstr(json_str_or_empty(status, "message"), "run: katena node list"));
     api_fixture_close(&f);
 }
 
