@@ -6,6 +6,7 @@
 #include "crates.h"
 #include "replay_controllers.h"
 
+#include "helpers/csi.h"
 #include "object/storage.h"
 
 static void change(const char *resource, const char *namespace, const char *name, const char *text)
@@ -692,6 +693,50 @@ static void test_an_eviction_for_a_taint(void **state)
     }
 }
 
+#define OUT_OF_SERVICE \
+    "{'spec':{'taints':[{'key':'node.kubernetes.io/out-of-service','effect':'NoExecute'}]}}"
+
+static char attachment[80];
+
+static void make_attachment(struct api_fixture *side)
+{
+    json_auto_t *volume = jq("{'spec':{'csi':{'driver':'disks','volumeHandle':'one'}}}");
+    mem_auto char *name = csi_attachment_name(volume, "a");
+    mem_auto char *text = mem_printf("{'metadata':{'name':'%s'},'spec':{'attacher':'disks','nodeName':'a',"
+                                     "'source':{'persistentVolumeName':'disk'}}}",
+                                     name);
+    snprintf(attachment, sizeof(attachment), "%s", name);
+    make_users(side);
+    make_node(side, "a", "any");
+    make(side, "volumeattachments", "", text);
+    side->extra.content_type = "application/merge-patch+json";
+    api_do(side, 200, API_PATCH, "nodes/status", "", "a",
+           "{\"status\":{\"volumesInUse\":[\"kubernetes.io/csi/disks^one\"]}}");
+}
+
+static void test_the_detachment_of_a_volume(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *user, *resource, *patch;
+        bool revoked;
+    } cases[] = {
+        {"bob", "nodes", OUT_OF_SERVICE, true},
+        {"bob", "nodes", OUT_OF_SERVICE, false},
+        {"system:node:a", "nodes/status", "{'status':{'volumesInUse':null}}", false},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        cut(make_attachment);
+        act_as(cases[i].user);
+        change(cases[i].resource, "", "a", cases[i].patch);
+        act_as(ACCOUNT "attachdetach-controller");
+        api_do(&s.loser, 200, API_DELETE, "volumeattachments", "", attachment, NULL);
+        heal_with_bob(cases[i].revoked);
+        assert_int_equal(count(&s.winner, "volumeattachments", ""), cases[i].revoked);
+        end();
+    }
+}
+
 /* ---- Services ---- */
 
 static void make_service(struct api_fixture *side)
@@ -741,6 +786,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_the_nodes_of_a_daemon_set),
     cmocka_unit_test(test_a_lost_label_that_is_no_cause),
     cmocka_unit_test(test_an_eviction_for_a_taint),
+    cmocka_unit_test(test_the_detachment_of_a_volume),
     cmocka_unit_test(test_the_endpoints_of_a_service),
 };
 

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "client/kube.h"
+#include "helpers/csi.h"
 #include "helpers/partition/eviction.h"
 #include "merge/merge_plan.h"
 #include "merge/replayer_draft.h"
@@ -135,6 +136,17 @@ static bool snapshot_stays(const struct cause_search *s, const json_t *object)
     return reference && stays(s, &key, json_str(reference, "uid"));
 }
 
+/* A driver would detach the volume while the node has it mounted. */
+static bool detaches_volume_in_use(const struct cause_search *s, const json_t *attachment)
+{
+    const struct resource_key key = {"", "nodes", "", json_str_or_empty(attachment, "spec", "nodeName")};
+    json_auto_t *node = orphan_read_object(s->server, &key);
+    json_auto_t *volume = csi_find_attached_volume(json_at(node, "status", "volumesInUse"), attachment);
+    bool in_use = volume && !csi_node_given_up(node);
+    cause_visit(s, &key, !in_use);
+    return in_use;
+}
+
 static bool deletes_without_cause(const struct cause_search *s, const struct orphan_part *part,
                                   const json_t *object)
 {
@@ -150,6 +162,8 @@ static bool deletes_without_cause(const struct cause_search *s, const struct orp
         return json_at(object, "metadata", "ownerReferences") && stays(s, key, part->output->uid);
     if (orphan_is_by(part->tx, "volume-snapshot-controller"))
         return snapshot_stays(s, object);
+    if (orphan_is_by(part->tx, "attachdetach-controller"))
+        return detaches_volume_in_use(s, object);
     if (part->kind->after_partition == SCHEMA_AFTER_DERIVED && *key->namespace) {
         const char *service = kube_label(object, "kubernetes.io/service-name") ?: key->name;
         return is_present(s, &(struct resource_key){"", "services", key->namespace, service}, NULL);

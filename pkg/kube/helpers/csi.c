@@ -49,6 +49,28 @@ bool csi_is_attachment_name(const char *name)
            !name[start + digits];
 }
 
+json_t *csi_attached_volume(const json_t *attachment, const char *handle)
+{
+    return json_pack("{s{s{ss ss}}}", "spec", "csi", "driver",
+                     json_str_or_empty(attachment, "spec", "attacher"), "volumeHandle", handle);
+}
+
+/* The attachment's name is a digest of the handle, which stands behind the "^" of a name in list. */
+json_t *csi_find_attached_volume(const json_t *list, const json_t *attachment)
+{
+    json_t *item;
+    size_t i;
+    json_array_foreach(list, i, item)
+    {
+        const char *mark = strchr(json_string_value(item) ?: json_str_or_empty(item, "name"), '^');
+        json_auto_t *volume = csi_attached_volume(attachment, mark ? mark + 1 : "");
+        mem_auto char *name = csi_attachment_name(volume, json_str_or_empty(attachment, "spec", "nodeName"));
+        if (!strcmp(name, json_str_or_empty(attachment, "metadata", "name")))
+            return json_incref(volume);
+    }
+    return NULL;
+}
+
 int csi_read_wishes(struct client *client, const char *driver, json_t **out, struct err *err)
 {
     json_auto_t *object = NULL;

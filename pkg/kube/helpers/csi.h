@@ -19,6 +19,11 @@ bool csi_is_attachment_name(const char *name); /* of any volume and node */
 /* The prefix, and the SHA-256 of the text in hexadecimal. The caller's. */
 char *csi_digest(const char *prefix, const char *text);
 
+/* A PersistentVolume that has only the driver of a VolumeAttachment, and this handle. The caller's. */
+json_t *csi_attached_volume(const json_t *attachment, const char *handle);
+/* The same with the handle from a Node's volumesInUse or volumesAttached; NULL: the list lacks the volume. */
+json_t *csi_find_attached_volume(const json_t *list, const json_t *attachment);
+
 /* *out: the spec of a CSIDriver, the caller's; NULL for a driver that has none, which is no error. */
 int csi_read_wishes(struct client *client, const char *driver, json_t **out, struct err *err);
 /* Whether a driver with that spec has its volumes attached. */

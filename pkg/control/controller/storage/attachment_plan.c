@@ -49,33 +49,11 @@ json_t *attachment_list(const json_t *node, const json_t *volume, bool attached)
     return list;
 }
 
-static json_t *volume_with(const json_t *attachment, const char *handle)
-{
-    return json_pack("{s{s{ss ss}}}", "spec", "csi", "driver",
-                     json_str_or_empty(attachment, "spec", "attacher"), "volumeHandle", handle);
-}
-
-/* The attachment's name is a digest of the handle, which stands behind the "^" of a name in list. */
-static json_t *volume_among(const json_t *list, const json_t *attachment)
-{
-    json_t *item;
-    size_t i;
-    json_array_foreach(list, i, item)
-    {
-        const char *mark = strchr(json_string_value(item) ?: json_str_or_empty(item, "name"), '^');
-        json_auto_t *volume = volume_with(attachment, mark ? mark + 1 : "");
-        mem_auto char *name = csi_attachment_name(volume, json_str_or_empty(attachment, "spec", "nodeName"));
-        if (!strcmp(name, kube_name(attachment)))
-            return json_incref(volume);
-    }
-    return NULL;
-}
-
 json_t *attachment_lost_volume(const json_t *attachment, const json_t *node)
 {
     if (!csi_is_attachment_name(kube_name(attachment)))
         return NULL;
-    return volume_among(json_at(node, "status", "volumesInUse"), attachment)
-               ?: volume_among(json_at(node, "status", "volumesAttached"), attachment)
-               ?: volume_with(attachment, "");
+    return csi_find_attached_volume(json_at(node, "status", "volumesInUse"), attachment)
+               ?: csi_find_attached_volume(json_at(node, "status", "volumesAttached"), attachment)
+               ?: csi_attached_volume(attachment, "");
 }
