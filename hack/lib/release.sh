@@ -18,6 +18,8 @@ RELEASE_EIGHTH=1c602f953b7a433e62a19d77eebfe1786a7acc21
 RELEASE_NINTH=842b3512707214a551ba05c87b777b5f0529bc96
 # 0.10.1, the last one whose servers answer requests from their local state.
 RELEASE_LOCAL_READS=f281d869a721f8a1603046f2e18610a20830dfb9
+# 0.11.0, the last one whose servers answer people from their local state after a start or a stall.
+RELEASE_STALE_STARTS=b11f6cb2648f381e13bc99667e2ffe2a0998a1f8
 # The newest one. What stands as it did then was found clean (./hack/test lint).
 RELEASE_NEWEST=b11f6cb2648f381e13bc99667e2ffe2a0998a1f8
 
