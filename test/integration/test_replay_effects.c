@@ -6,6 +6,7 @@
 #include "crates.h"
 #include "replay_controllers.h"
 
+#include "base/clock_agreed.h"
 #include "helpers/csi.h"
 #include "object/storage.h"
 
@@ -488,6 +489,32 @@ static void test_the_time_to_live_of_a_job(void **state)
     }
 }
 
+static void make_job_for_two_hours(struct api_fixture *side)
+{
+    make_finished_job(side);
+    patch(side, "jobs", "w", "{'spec':{'ttlSecondsAfterFinished':7200}}");
+}
+
+static bool is_complete(struct api_fixture *side)
+{
+    json_auto_t *job = api_ok(side, 200, API_GET, "jobs", "default", "w", NULL);
+    return kube_condition(job, "Complete") != NULL;
+}
+
+static void test_a_clock_that_was_ahead(void **state)
+{
+    (void)state;
+    const int64_t host_us = clock_host_us() - clock_uptime_us(), day_us = 86400 * INT64_C(1000000);
+    cut(make_job_for_two_hours);
+    RECONCILE_UNTIL(&s.loser, is_complete(&s.loser))
+    clock_agree(&(struct clock_setting){.lead_us = host_us + day_us, .host_lead_us = host_us});
+    reconcile(&s.loser, "jobs", 0);
+    clock_agree(&(struct clock_setting){0});
+    heal();
+    assert_int_equal(count(&s.winner, "jobs", "default"), 1);
+    end();
+}
+
 static void test_scale_to_zero(void **state)
 {
     (void)state;
@@ -778,6 +805,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_deadline_of_a_job),
     cmocka_unit_test(test_the_limit_of_an_autoscaler),
     cmocka_unit_test(test_the_time_to_live_of_a_job),
+    cmocka_unit_test(test_a_clock_that_was_ahead),
     cmocka_unit_test(test_scale_to_zero),
     cmocka_unit_test(test_the_replacement_of_a_pod),
     cmocka_unit_test(test_the_surplus_after_an_adoption),

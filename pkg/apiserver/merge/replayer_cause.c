@@ -209,13 +209,24 @@ static bool reclaims_without_cause(const struct cause_search *s, const struct or
 
 /* ---- all effects ---- */
 
+/* A server that is cut off follows its own clock. If that was ahead, its controllers have seen deadlines pass
+ * and times to live expire. What they have created may be running, and stays. */
+static bool acts_in_the_future(const struct cause_search *s, const struct orphan_part *part)
+{
+    struct orphan_writer writer;
+    if (part->verb == REPLAY_CREATE || !orphan_is_by_controller(part->tx))
+        return false;
+    orphan_writer_of(&writer, part->tx);
+    return orphan_time_is_ahead(s->server, writer.time_us);
+}
+
 static bool acts_without_cause(const struct cause_search *s, const struct orphan_part *part)
 {
     /* Of a deletion whose base is pruned only the UID is known. */
     json_auto_t *object = part->orphan || *kube_name(part->base)
                               ? json_incref(part->orphan ?: part->base)
                               : orphan_read_object(s->server, &part->output->key);
-    if (cause_spec_is_lost(s, part, object))
+    if (acts_in_the_future(s, part) || cause_spec_is_lost(s, part, object))
         return true;
     if (branch_workload_of(part->tx))
         return false;

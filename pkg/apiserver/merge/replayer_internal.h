@@ -135,6 +135,8 @@ struct orphan_writer {
 };
 
 void orphan_writer_of(struct orphan_writer *out, const struct tx *tx);
+/* Whether the time of a write comes from a clock that was ahead. */
+bool orphan_time_is_ahead(const struct api_server *server, int64_t time_us);
 /* Adds it to the intent of a rebased form that is not encoded yet. */
 void orphan_writer_pass_on(const struct orphan_writer *writer, struct tx *rebased);
 

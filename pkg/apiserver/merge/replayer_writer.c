@@ -32,6 +32,11 @@ void orphan_writer_of(struct orphan_writer *out, const struct tx *tx)
     memcpy(out->node, tx->node_key, TX_KEY_SIZE);
 }
 
+bool orphan_time_is_ahead(const struct api_server *server, int64_t time_us)
+{
+    return time_us > ledger_clock_us(server->ledger) + AHEAD_US;
+}
+
 void orphan_writer_pass_on(const struct orphan_writer *writer, struct tx *rebased)
 {
     char node[2 * TX_KEY_SIZE + 1];
@@ -142,9 +147,8 @@ static enum replay_author author_of(const struct orphan_history *history, const 
 {
     json_auto_t *name = writer_name(history->writer, history->part->tx->user);
     int64_t own_us = history->writer->time_us, other_us = json_int_or(0, step, "time");
-    int64_t latest_us = ledger_clock_us(history->server->ledger) + AHEAD_US;
-    if (!json_equal(name, json_object_get(step, "writer")) || own_us == other_us || own_us > latest_us ||
-        other_us > latest_us)
+    if (!json_equal(name, json_object_get(step, "writer")) || own_us == other_us ||
+        orphan_time_is_ahead(history->server, own_us) || orphan_time_is_ahead(history->server, other_us))
         return REPLAY_BY_OTHER;
     return other_us < own_us ? REPLAY_BY_SAME_BEFORE : REPLAY_BY_SAME_AFTER;
 }
