@@ -201,7 +201,8 @@ static struct replay_case case_of(const struct outcome *o)
                                 .exact = orphan_is_exact(o->part.tx),
                                 .base = o->part.base,
                                 .orphan = o->part.orphan,
-                                .current = o->current};
+                                .current = o->current,
+                                .applies = !strcmp(o->part.tx->verb, "apply")};
 }
 
 /* newest: the transaction that made o->current. */

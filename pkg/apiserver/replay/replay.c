@@ -66,13 +66,19 @@ static void merge(struct replay_decision *out, const struct replay_case *c, cons
         walk.authors = c->authors;
     json_auto_t *aligned = replay_align_taints(c, base, orphan);
     struct replay_three v = {aligned ?: base, orphan, c->current};
+    json_auto_t *adopted = c->applies ? replay_adopted_paths(v) : NULL;
+    walk.adopted = adopted;
     json_auto_t *shared = merge_root(&walk, v);
     walk_free(&walk);
-    if (replay_same(shared, c->current))
+    bool is_same = replay_same(shared, c->current);
+    if (is_same && !c->applies)
+        return;
+    /* Who owns a field decides what the next apply removes, so that alone is worth a write. */
+    json_auto_t *merged = json_deep_copy(shared);
+    if (!replay_owners(c->kind, v, merged) && is_same)
         return;
     out->outcome = REPLAY_PUT;
-    out->merged = json_deep_copy(shared);
-    replay_owners(c->kind, v, out->merged);
+    out->merged = json_incref(merged);
 }
 
 /* Rule 5: a create of what exists becomes an apply. One that is there already was done by somebody else. */

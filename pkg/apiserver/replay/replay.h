@@ -45,6 +45,7 @@ struct replay_case {
     const json_t *orphan;          /* what it made; NULL for a delete, unless that began with a mark */
     const json_t *current;         /* what is there now; NULL: nothing */
     struct replay_authors authors; /* asked where a change would lose a field */
+    bool applies;                  /* it is a server-side apply */
 };
 
 enum replay_outcome {

@@ -25,11 +25,12 @@ struct replay_walk {
     struct replay_decision *out;
     const struct schema_kind *kind; /* NULL: unknown */
     struct replay_authors authors;
-    bool created;       /* base is absent because two objects were made under one name */
-    unsigned rejecting; /* inside of what keeps the current value, and tells */
-    unsigned quiet;     /* inside of what does not tell */
-    struct buf path;    /* .spec.containers[name="web"].image */
-    struct buf pattern; /* spec.containers[].image */
+    const json_t *adopted; /* replay_adopted_paths, if the orphan is an apply; else NULL */
+    bool created;          /* base is absent because two objects were made under one name */
+    unsigned rejecting;    /* inside of what keeps the current value, and tells */
+    unsigned quiet;        /* inside of what does not tell */
+    struct buf path;       /* .spec.containers[name="web"].image */
+    struct buf pattern;    /* spec.containers[].image */
 };
 
 /* A position in the schema. plain: the schema knows nothing here, so objects are taken apart and lists are
@@ -64,8 +65,13 @@ json_t *replay_merge(struct replay_walk *walk, struct replay_place place, struct
 bool replay_merge_list(struct replay_walk *walk, struct replay_place place, struct replay_three v,
                        json_t **out);
 
-/* Puts managedFields into merged: those of current, and for what the orphan brought its managers. */
-void replay_owners(const struct schema_kind *kind, struct replay_three v, json_t *merged);
+/* Puts managedFields into merged: those of current, and for what the orphan brought its managers.
+ * Returns whether the orphan has changed which fields an applier has. */
+bool replay_owners(const struct schema_kind *kind, struct replay_three v, json_t *merged);
+
+/* The paths of the fields that lost their last manager in the orphan, and that an applier has come to share
+ * in current. The caller's. */
+json_t *replay_adopted_paths(struct replay_three v);
 
 static inline bool replay_same(const json_t *a, const json_t *b)
 {

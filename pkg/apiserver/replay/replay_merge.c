@@ -41,8 +41,21 @@ static enum replay_author author_of(struct replay_walk *walk, struct replay_thre
     return author == REPLAY_BY_NOBODY && (v.current || brings_more) ? REPLAY_BY_OTHER : author;
 }
 
+/* An apply removes or resets a field only if no other manager has it. */
+static bool is_adopted(const struct replay_walk *walk)
+{
+    for (size_t i = 0; i < json_array_size(walk->adopted); i++) {
+        const char *path = json_string_value(json_array_get(walk->adopted, i));
+        if (!strncmp(path, buf_str(&walk->path), walk->path.len) && strchr(".[", path[walk->path.len]))
+            return true;
+    }
+    return false;
+}
+
 static json_t *merge_whole(struct replay_walk *walk, struct replay_three v)
 {
+    if (is_adopted(walk))
+        return take(v.current);
     if (!walk->rejecting && replay_same(v.current, v.base))
         return take(v.orphan);
     enum replay_author author = author_of(walk, v);

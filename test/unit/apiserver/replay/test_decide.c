@@ -62,13 +62,16 @@ static char *losses_text(const struct replay_decision *decision)
     return buf_steal(&out);
 }
 
+static bool applies;
+
 static void check_row(const struct row *row)
 {
     json_auto_t *base = value_of(row->base);
     json_auto_t *orphan = value_of(row->orphan);
     json_auto_t *current = value_of(row->current);
     json_auto_t *expected = value_of(row->merged);
-    struct replay_case c = {kind_of(row->kind), row->verb, row->strict, false, base, orphan, current, {0}};
+    struct replay_case c = {
+        kind_of(row->kind), row->verb, row->strict, false, base, orphan, current, {0}, applies};
     struct replay_decision decision;
     replay_decide(&decision, &c);
     char *losses = losses_text(&decision);
@@ -404,8 +407,8 @@ static enum replay_outcome outcome_if(bool exact, enum replay_verb verb, const c
 {
     json_auto_t *base = value_of(base_text), *orphan = value_of(orphan_text),
                 *current = value_of(current_text);
-    const struct replay_case c = {kind_of(DEPLOY), verb, verb != REPLAY_CREATE, exact, base, orphan,
-                                  current,         {0}};
+    const struct replay_case c = {
+        kind_of(DEPLOY), verb, verb != REPLAY_CREATE, exact, base, orphan, current, {0}, false};
     struct replay_decision decision;
     replay_decide(&decision, &c);
     enum replay_outcome outcome = decision.outcome;
@@ -565,6 +568,41 @@ static void test_managers(void **state)
     CHECK(rows);
 }
 
+#define APPLIER(name, fields) MANAGER(name, "Apply", "{'f:data':{" fields "}}")
+#define OWNS_A "'f:a':{}"
+#define OWNS_B "'f:b':{}"
+
+static void test_the_handover_of_a_field(void **state)
+{
+    (void)state;
+    static const char before[] = OWNED("{'a':'1','b':'1'}", APPLIER("ci", OWNS_A "," OWNS_B));
+    static const char shared[] =
+        OWNED("{'a':'1','b':'1'}", APPLIER("ci", OWNS_A "," OWNS_B) "," APPLIER("next", OWNS_B));
+    static const char handed_over[] =
+        OWNED("{'a':'1','b':'1'}", APPLIER("ci", OWNS_A) "," APPLIER("next", OWNS_B));
+    static const char changed[] = OWNED("{'a':'1','b':'3'}", APPLIER("ci", OWNS_A "," OWNS_B));
+    static const struct row rows[] = {
+        {"an apply that only shares a field", CM, REPLAY_CHANGE, false, before, shared, before, REPLAY_PUT,
+         shared, NULL},
+        {"the same on both sides", CM, REPLAY_CHANGE, false, before, shared, shared, REPLAY_NOTHING, NULL,
+         NULL},
+        {"an apply that only gives a field up", CM, REPLAY_CHANGE, false, shared, handed_over, shared,
+         REPLAY_PUT, handed_over, NULL},
+        {"an applier that gives all up", CM, REPLAY_CHANGE, false, shared, before, shared, REPLAY_PUT, before,
+         NULL},
+        {"a field that the other side has come to share stays", CM, REPLAY_CHANGE, false, before,
+         OWNED("{'a':'1'}", APPLIER("ci", OWNS_A)), shared, REPLAY_PUT, handed_over, NULL},
+        {"and is not reset to its default", CM, REPLAY_CHANGE, false, before,
+         OWNED("{'a':'1','b':'default'}", APPLIER("ci", OWNS_A)), shared, REPLAY_PUT, handed_over, NULL},
+        {"a forced apply that loses takes nothing", CM, REPLAY_CHANGE, false, before,
+         OWNED("{'a':'1','b':'2'}", APPLIER("ci", OWNS_A) "," APPLIER("next", OWNS_B)), changed,
+         REPLAY_NOTHING, NULL, ".data.b: '3' < '2'\n"},
+    };
+    applies = true;
+    CHECK(rows);
+    applies = false;
+}
+
 /* ---- beside the decision ---- */
 
 static void test_base_of_an_intent(void **state)
@@ -583,7 +621,7 @@ static void test_losing_tells_all(void **state)
     json_auto_t *base = jq("{" META() ",'data':{'a':'1','b':'1','c':'1'}}");
     json_auto_t *orphan = jq("{" META() ",'data':{'a':'2','b':'2','c':'1'}}");
     json_auto_t *current = jq("{" META() ",'data':{'a':'1','b':'2','c':'1'}}");
-    struct replay_case c = {kind_of(CM), REPLAY_CHANGE, false, false, base, orphan, current, {0}};
+    struct replay_case c = {kind_of(CM), REPLAY_CHANGE, false, false, base, orphan, current, {0}, false};
     struct replay_decision decision;
     replay_lose(&decision, &c, "why");
     char *losses = losses_text(&decision);
@@ -598,7 +636,7 @@ static void test_losing_a_new_object(void **state)
 {
     (void)state;
     json_auto_t *orphan = jq("{'metadata':{'name':'x','uid':'u','labels':{'l':'1'}},'spec':{'replicas':1}}");
-    struct replay_case c = {kind_of(DEPLOY), REPLAY_CREATE, false, false, NULL, orphan, NULL, {0}};
+    struct replay_case c = {kind_of(DEPLOY), REPLAY_CREATE, false, false, NULL, orphan, NULL, {0}, false};
     struct replay_decision decision;
     replay_lose(&decision, &c, NULL);
     char *losses = losses_text(&decision);
@@ -633,6 +671,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_strict_without_a_rival),
     cmocka_unit_test(test_unknown),
     cmocka_unit_test(test_managers),
+    cmocka_unit_test(test_the_handover_of_a_field),
     cmocka_unit_test(test_base_of_an_intent),
     cmocka_unit_test(test_losing_tells_all),
     cmocka_unit_test(test_losing_a_new_object),

@@ -195,7 +195,8 @@ static struct replay_decision decide(const json_t *base, const json_t *orphan, c
                             base,
                             orphan,
                             current,
-                            {0}};
+                            {0},
+                            false};
     struct replay_decision decision;
     replay_decide(&decision, &c);
     assert_int_not_equal(decision.outcome, REPLAY_LOST);
