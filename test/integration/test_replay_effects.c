@@ -437,6 +437,39 @@ static void test_a_deadline_of_a_job(void **state)
     }
 }
 
+static void make_job_with_deadline(struct api_fixture *side)
+{
+    make_workload(side);
+    patch(side, "jobs", "w", "{'spec':{'activeDeadlineSeconds':1}}");
+}
+
+static bool is_failing(struct api_fixture *side)
+{
+    json_auto_t *job = api_ok(side, 200, API_GET, "jobs", "default", "w", NULL);
+    return kube_condition(job, "FailureTarget") != NULL;
+}
+
+static void test_a_deadline_that_the_other_side_has_lifted(void **state)
+{
+    (void)state;
+    static const char *const changes[] = {"{'spec':{'activeDeadlineSeconds':3600}}",
+                                          "{'spec':{'suspend':true}}", NULL};
+    workload = &workloads[4];
+    for (size_t i = 0; i < sizeof(changes) / sizeof(*changes); i++) {
+        cut(make_job_with_deadline);
+        if (changes[i])
+            patch(&s.winner, "jobs", "w", changes[i]);
+        size_t pods = count(&s.winner, "pods", "default");
+        RECONCILE_UNTIL(&s.loser, is_failing(&s.loser))
+        end_pods();
+        heal();
+        assert_int_equal(is_failing(&s.winner), !changes[i]);
+        if (changes[i])
+            assert_int_equal(count(&s.winner, "pods", "default"), pods);
+        end();
+    }
+}
+
 static void make_autoscaler(struct api_fixture *side)
 {
     make_workload(side);
@@ -803,6 +836,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_new_workload),
     cmocka_unit_test(test_the_end_of_a_pod_that_a_user_deleted),
     cmocka_unit_test(test_a_deadline_of_a_job),
+    cmocka_unit_test(test_a_deadline_that_the_other_side_has_lifted),
     cmocka_unit_test(test_the_limit_of_an_autoscaler),
     cmocka_unit_test(test_the_time_to_live_of_a_job),
     cmocka_unit_test(test_a_clock_that_was_ahead),

@@ -93,17 +93,48 @@ static bool follows_lost_spec(const struct cause_search *s, const struct orphan_
     return lost;
 }
 
-/* A Job that has failed stops its pods, and does not run again. */
-static bool fails_by_lost_limit(const struct cause_search *s, const struct orphan_part *part)
+/* A Job that has failed stops its pods, and does not run again. So the merged Job has to have the limit that
+ * it has exceeded, whichever side has changed that. */
+static bool fails_by_other_limit(const struct cause_search *s, const struct orphan_part *part)
 {
-    static const char *const limits[] = {"activeDeadlineSeconds", "backoffLimit", "maxFailedIndexes"};
-    if (!kube_condition(part->orphan, "FailureTarget") || !is_lost(s, part, &part->output->key))
+    static const struct {
+        const char *reason, *member;
+    } limits[] = {{"DeadlineExceeded", "activeDeadlineSeconds"},
+                  {"DeadlineExceeded", "suspend"},
+                  {"BackoffLimitExceeded", "backoffLimit"},
+                  {"MaxFailedIndexesExceeded", "maxFailedIndexes"}};
+    const char *reason = json_str(kube_condition(part->orphan, "FailureTarget"), "reason");
+    json_auto_t *job = reason ? orphan_read_object(s->server, &part->output->key) : NULL;
+    if (!job || kube_condition(job, "FailureTarget"))
         return false;
-    json_auto_t *job = orphan_read_object(s->server, &part->output->key);
+    bool differs = false;
+    is_lost(s, part, &part->output->key); /* orders it after the branch's own change of the limit */
     for (size_t i = 0; i < sizeof(limits) / sizeof(*limits); i++)
-        if (json_int_or(-1, job, "spec", limits[i]) != json_int_or(-1, part->orphan, "spec", limits[i]))
-            return true;
-    return false;
+        differs |=
+            !strcmp(reason, limits[i].reason) && !kube_equal(json_at(job, "spec", limits[i].member),
+                                                             json_at(part->orphan, "spec", limits[i].member));
+    /* The deadline begins anew when a Job is resumed. */
+    return differs || (!strcmp(reason, "DeadlineExceeded") && json_at(job, "status", "startTime") &&
+                       kube_time(json_str(job, "status", "startTime")) >
+                           kube_time(json_str_or_empty(part->orphan, "status", "startTime")) &&
+                       json_int_or(0, job, "metadata", "generation") >
+                           json_int_or(0, part->orphan, "metadata", "generation"));
+}
+
+/* Whether a Job's controller stops a pod although the Job goes on, by a spec that only the other side has
+ * changed.
+ */
+static bool stops_changed_job(const struct cause_search *s, const struct orphan_part *part, const json_t *pod)
+{
+    const struct resource_key key = {"batch", "jobs", part->output->key.namespace,
+                                     json_str_or_empty(kube_controller(pod), "name")};
+    uint8_t id[TX_ID_SIZE];
+    if (part->verb != REPLAY_DELETE || !orphan_is_by(part->tx, "job-controller") ||
+        branch_last_write(s->branch, &key, accepted_us(part), id))
+        return false;
+    json_auto_t *job = orphan_read_object(s->server, &key);
+    return json_int_or(0, job, "metadata", "generation") > 1 && !kube_condition(job, "FailureTarget") &&
+           !kube_condition(job, "SuccessCriteriaMet");
 }
 
 /* ---- nodes ---- */
@@ -220,7 +251,7 @@ static bool manages_without_cause(const struct cause_search *s, const struct orp
     return follows_spec(branch_workload_of(part->tx), part) &&
            ((part->verb != REPLAY_CREATE && is_lost(s, part, &part->output->key)) ||
             (orphan_is_by(part->tx, "daemon-set-controller") && follows_lost_node(s, part, pod)) ||
-            answers_lost_write(s, part));
+            stops_changed_job(s, part, pod) || answers_lost_write(s, part));
 }
 
 /* ---- all of them ---- */
@@ -230,7 +261,7 @@ bool cause_spec_is_lost(const struct cause_search *s, const struct orphan_part *
     const struct resource_key *key = &part->output->key;
     if (branch_workload_of(part->tx))
         return follows_lost_spec(s, part, object, false) ||
-               (orphan_is_pod(key) ? manages_without_cause(s, part, object) : fails_by_lost_limit(s, part));
+               (orphan_is_pod(key) ? manages_without_cause(s, part, object) : fails_by_other_limit(s, part));
     if (orphan_is_by(part->tx, "horizontal-pod-autoscaler") && !strcmp(part->tx->subresource, "scale"))
         return any_is_lost(
             s, part, (struct resource_key){"autoscaling", "horizontalpodautoscalers", key->namespace, ""},
