@@ -34,6 +34,10 @@ target_link_options(unit_ledger_failing_disk PRIVATE -Wl,--wrap=blockstore_rewin
 # It lets single syncs fail; see sync_record.h.
 target_link_options(unit_replication_passes PRIVATE -Wl,--wrap=fsync,--wrap=fdatasync,--wrap=syncfs)
 
+# It has a runtime in memory, and lets single requests fail.
+target_link_options(unit_kubelet_crashes PRIVATE
+  -Wl,--wrap=cri_connect,--wrap=cri_disconnect,--wrap=cri_abort,--wrap=client_patch,--wrap=client_delete)
+
 # It counts what lists read.
 target_link_options(unit_server_watch PRIVATE -Wl,--wrap=ledger_store_ops)
 

@@ -132,7 +132,10 @@ static inline void fake_merge(json_t *target, const json_t *patch)
                     json_array_append_new(have, json_deep_copy(c));
             }
         } else {
-            json_object_set_new(target, key, json_deep_copy(value));
+            json_t *copy = json_deep_copy(value);
+            if (json_at(json_array_get(copy, json_array_size(copy) - 1), "$patch")) /* "replace" */
+                json_array_remove(copy, json_array_size(copy) - 1);
+            json_object_set_new(target, key, copy);
         }
     }
 }

@@ -78,6 +78,7 @@ node_start
 wait_equal 60 "2 Running" restarts
 wait_equal 20 hello k logs server -c c
 check_no_output k get events --field-selector reason=BackOff -o name
+check_equal "$(k get pod server -o 'jsonpath={.status.podIPs[*].ip}')" "$(k exec server -c c -- hostname -i)"
 
 echo "the runtime keeps the last two runs, with their sandboxes"
 socket=$(sed -n 's/^ *address = "\(.*\.sock\)"$/\1/p' "$DATA_DIR/containerd/config.toml" | head -1)

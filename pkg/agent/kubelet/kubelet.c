@@ -22,6 +22,7 @@
 #include "kubelet/migrator.h"
 #include "kubelet/node/usage.h"
 #include "kubelet/partition/fence.h"
+#include "kubelet/partition/pod_suspicion.h"
 #include "kubelet/shim_groups.h"
 #include "volume/drivers/nfs_volume.h"
 #include "kubelet/slots.h"
@@ -33,6 +34,7 @@
 #include "kubelet/metrics/metrics.h"
 #include "kubelet/host_logs.h"
 
+#include <dirent.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -103,6 +105,7 @@ void kubelet_pod_unlink(struct kubelet *k, struct kubelet_pod *pod)
         at = &(*at)->next;
     *at = pod->next;
     k->pod_count--;
+    k->pod_removals++;
     pthread_mutex_unlock(&k->lock);
 }
 
@@ -147,6 +150,50 @@ static void note_gone(struct kubelet_pod *pod)
         pod->gone = true;
     else
         pod->vanish_due_us = clock_mono_us() + VANISH_US;
+}
+
+struct kubelet_pod *kubelet_pod_add_found(struct kubelet *k, const char *uid, const char *namespace,
+                                          const char *name)
+{
+    struct kubelet_pod *pod = kubelet_pod_add(k, uid, namespace, name);
+    suspicion_recall(pod);
+    if (!k->synced)
+        return pod;
+    pthread_mutex_lock(&pod->lock);
+    note_gone(pod);
+    pthread_mutex_unlock(&pod->lock);
+    pool_schedule(k->pool, &pod->task, 0);
+    return pod;
+}
+
+/* The runtime forgets pods in `--cleanup`, or with its data. If such a pod has been deleted meanwhile,
+ * nothing else would remove its directory, which keeps its volumes in use. The directory of its logs, which
+ * is made first and removed last, has the name NAMESPACE_NAME_UID. */
+static void find_pods_on_disk(struct kubelet *k)
+{
+    mem_auto char *path = mem_printf("%s/pods-logs", k->data_dir);
+    DIR *logs = opendir(path);
+    pthread_mutex_lock(&k->lock);
+    for (const struct dirent *entry; logs && (entry = readdir(logs));) {
+        mem_auto char *parts = mem_strdup(entry->d_name);
+        char *uid = parts;
+        const char *namespace = strsep(&uid, "_"), *name = strsep(&uid, "_");
+        if (uid && *uid && *uid != '.' && !kubelet_pod_find(k, uid))
+            kubelet_pod_add(k, uid, namespace, name);
+    }
+    pthread_mutex_unlock(&k->lock);
+    if (logs)
+        closedir(logs);
+}
+
+/* Before the first sync, since each pod may hold devices, a range of users, or a name. */
+static int find_pods(struct kubelet *k, struct err *err)
+{
+    int rc = pleg_relist(k, true, err);
+    if (k->pod_count > 0)
+        log_info("kubelet", "found %zu pods in the container runtime", k->pod_count);
+    find_pods_on_disk(k);
+    return rc;
 }
 
 /* Under k->lock. A restored pod takes the place of its twin in one change, which shows no deletion. */
@@ -407,14 +454,14 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
     if (rc == 0 && options->imports_archives)
         k->image_watch = image_watch_new(k);
     k->migrator = options->migrator;
+    if (rc == 0)
+        rc = find_pods(k, err);
     if (rc == 0 && k->migrator)
         rc = k->migrator->start(k, options, err);
     if (rc == 0)
         rc = kubelet_find_abilities(k, err);
     if (rc == 0 && k->own_containerd)
         k->shim_groups = shim_groups_new(k->rt);
-    if (rc == 0)
-        rc = kubelet_adopt(k, err);
     if (rc == 0)
         k->devices = devices_new(k);
     if (rc == 0)
@@ -456,6 +503,10 @@ void kubelet_retire(struct kubelet *k)
     client_watch_stop(k->trust_bundle_watch);
     client_watch_stop(k->node_watch);
     cri_abort(k->rt); /* a stop that waits for a grace period would hold us up */
+    pthread_mutex_lock(&k->lock);
+    for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next)
+        pod_cancel_hooks(pod);
+    pthread_mutex_unlock(&k->lock);
     images_retire(k->images);
     plugin_calls_abort(k->plugin_calls);
     wakeups_stop(k->wakeups);

@@ -15,29 +15,29 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define ADOPTION_LOOK_US 2000
-#define ADOPTION_LOOKS 2500
+#define FIRST_SYNC_LOOK_US 2000
+#define FIRST_SYNC_LOOKS 2500
 
-static bool is_adopting(struct kubelet *k, const char *uid)
+static bool awaits_first_sync(struct kubelet *k, const char *uid)
 {
-    bool adopting = false;
+    bool awaits = false;
     pthread_mutex_lock(&k->lock);
-    for (struct kubelet_pod *pod = k->pods; pod && !adopting; pod = pod->next) {
+    for (struct kubelet_pod *pod = k->pods; pod && !awaits; pod = pod->next) {
         if (uid && strcmp(pod->uid, uid) != 0)
             continue;
         pthread_mutex_lock(&pod->lock);
-        adopting = pod->adopted && (pod->object || !k->synced);
+        awaits = pod->has_unread_containers && (pod->object || !k->synced);
         pthread_mutex_unlock(&pod->lock);
     }
     pthread_mutex_unlock(&k->lock);
-    return adopting;
+    return awaits;
 }
 
 /* Containers that ran before the start are known only after their pod's first turn. uid NULL: all pods. */
-static void await_adoption(struct kubelet *k, const char *uid)
+static void await_first_sync(struct kubelet *k, const char *uid)
 {
-    for (int looks = 0; looks < ADOPTION_LOOKS && !k->stopping && is_adopting(k, uid); looks++)
-        usleep(ADOPTION_LOOK_US);
+    for (int looks = 0; looks < FIRST_SYNC_LOOKS && !k->stopping && awaits_first_sync(k, uid); looks++)
+        usleep(FIRST_SYNC_LOOK_US);
 }
 
 /* The id of a running container, or of any when running is false; the caller's. */
@@ -45,7 +45,7 @@ static char *find_container(struct kubelet *k, const json_t *pod_object, const c
                             uint32_t *attempt, enum pod_container_state *state)
 {
     char *id = NULL;
-    await_adoption(k, kube_uid(pod_object));
+    await_first_sync(k, kube_uid(pod_object));
     pthread_mutex_lock(&k->lock);
     struct kubelet_pod *pod = kubelet_pod_find(k, kube_uid(pod_object));
     struct kubelet_container *c = pod ? pod_container_find(pod, name) : NULL;
@@ -256,7 +256,7 @@ static int api_summary(void *context, bool volumes, json_t **out, struct err *er
 {
     struct kubelet *k = context;
     atomic_fetch_add(&k->readers, 1);
-    await_adoption(k, NULL);
+    await_first_sync(k, NULL);
     int rc = usage_summary(k, volumes, out, err);
     atomic_fetch_sub(&k->readers, 1);
     return rc;
@@ -299,7 +299,7 @@ static void api_metrics(void *context, enum api_kubelet_metrics which, struct bu
                                                     [API_KUBELET_VOLUMES] = volume_stats_put};
     struct kubelet *k = context;
     atomic_fetch_add(&k->readers, 1);
-    await_adoption(k, NULL);
+    await_first_sync(k, NULL);
     writers[which](k, out);
     atomic_fetch_sub(&k->readers, 1);
 }

@@ -4,7 +4,12 @@
 
 #include "kubelet/state.h"
 
+struct pod_listing;
+
 /* kubelet.c: the table of pods */
+/* Under k->lock. For a pod that the runtime or the disk has, and the API may not. */
+struct kubelet_pod *kubelet_pod_add_found(struct kubelet *k, const char *uid, const char *namespace,
+                                          const char *name);
 bool kubelet_pod_is_namesake(const struct kubelet_pod *a, const struct kubelet_pod *b); /* not the same */
 void kubelet_pod_unlink(struct kubelet *k, struct kubelet_pod *pod);
 void kubelet_wake_pods(struct kubelet *k); /* all: what they wait for may have come */
@@ -33,12 +38,18 @@ const struct need *kubelet_unmet(const struct kubelet *k, const json_t *pod);
 int user_range_take(struct kubelet_pod *pod, struct err *err);
 int user_range_read(const struct kubelet_pod *pod); /* that it has from before; 0: none */
 
-/* adopt.c: what runs already */
-int kubelet_adopt(struct kubelet *k, struct err *err);
-void kubelet_adopt_states(struct kubelet_pod *pod, const json_t *object);
+/* pod_observe.c. *again_us: when to list again, wall clock; INT64_MAX: only after an event. After a failure,
+ * the pod has its last known state. object NULL: only its sandbox is read. */
+#define POD_OBSERVE_RETRY_US INT64_C(1000000)
+int pod_observe(struct kubelet_pod *pod, const json_t *object, int64_t *again_us);
 
-/* pleg.c: what ends */
+/* pleg.c */
 void *kubelet_pleg(void *kubelet);
+/* Adds the pods that only the runtime has to the table, and wakes those that have changed there. */
+int pleg_relist(struct kubelet *k, bool is_first, struct err *err);
+/* Returns the microseconds after which to list again, since an exit event is ahead of this listing; 0: none
+ * is. */
+int64_t pleg_note_listing(struct kubelet_pod *pod, const struct pod_listing *listing);
 /* Whether the wall clock has moved against the monotonic one since the last call, whose difference is kept in
  * *offset_us: it was set, or the host slept. */
 bool pleg_clock_moved(int64_t *offset_us, int64_t wall_us, int64_t mono_us);
@@ -47,6 +58,8 @@ bool pleg_clock_moved(int64_t *offset_us, int64_t wall_us, int64_t mono_us);
 int64_t pod_sync(struct task *task);
 void pod_release(struct task *task);
 bool pod_any_running(const struct kubelet_pod *pod);
+const char *pod_status_list(enum pod_container_kind kind); /* "containerStatuses", … */
+void pod_cancel_hooks(struct kubelet_pod *pod);            /* and probes; on its task, or under k->lock */
 void pod_containers_add(struct kubelet_pod *pod,
                         const json_t *object); /* those of the object that are missing */
 /* Whether its newest run is not what the pod wants, and is followed by another however it ends. */
@@ -56,8 +69,10 @@ struct kubelet_container *pod_container_find(struct kubelet_pod *pod, const char
 /* pod_start.c: sandboxes and containers */
 struct fields_context pod_fields(const struct kubelet_pod *pod, const json_t *object); /* borrows both */
 int pod_create_sandbox(struct kubelet_pod *pod, const json_t *object);
-/* Of a container that was created when katena or the runtime ended. False: it has not started yet. */
-bool pod_finish_start(struct kubelet_container *c, const json_t *object);
+void pod_take_sandbox(struct kubelet_pod *pod, const char *id, uint32_t attempt); /* as its current one */
+int pod_make_dirs(const struct kubelet_pod *pod, struct err *err);
+/* Continues after the runtime has started the instance, or has failed to: with its hook, or its probes. */
+void pod_container_started(struct kubelet_container *c, const json_t *object);
 /* Sets why the container waits, tells it, and when to try again. */
 void container_start_failed(struct kubelet_container *c, const json_t *object, const char *reason,
                             const char *message, int64_t retry_us);
@@ -69,27 +84,37 @@ void pod_kill_container(struct kubelet_pod *pod, const json_t *object, struct ku
                         int64_t grace_s, const char *message);
 void pod_order_kills(struct kubelet_pod *pod, size_t stop_from); /* as in struct pod_plan */
 int64_t pod_kill_task(struct task *task);
+void pod_collect_kill(struct kubelet_container *c); /* before a listing */
 /* SIGTERM, and SIGKILL after the grace period, which is never shorter than Kubernetes' two seconds. */
 int pod_stop_container(struct kubelet *k, const char *id, int64_t grace_s, struct err *err);
 int pod_stop_sandbox(struct kubelet *k, const char *id, struct err *err);
 
 /* instance.c */
+#define INSTANCE_LOST_REASON "ContainerStatusUnknown"
+#define INSTANCE_LOST_MESSAGE "The container could not be located when the pod was terminated"
 /* What a program or the runtime says, whatever bytes that are. */
 void instance_set_message(struct kubelet_instance *instance, const char *text, size_t len);
 /* Takes the message of an exited instance of c from its terminationMessagePath, or from the end of its log
  * where the policy says so. */
 void instance_read_message(const struct kubelet_container *c, struct kubelet_instance *instance,
                            const json_t *spec);
-int instance_refresh(struct kubelet_container *c);
+int instance_refresh(struct kubelet_container *c);         /* reads the status of c->now again */
+void instance_set_lost(struct kubelet_instance *instance); /* the runtime does not know how it has ended */
+/* Takes it over as c->now. The former one becomes c->last, if it was started. */
+void container_take_instance(struct kubelet_container *c, struct kubelet_instance instance);
 void instance_from_status(struct kubelet_instance *out, const Cri__ContainerStatus *status);
 /* Ensures that an exited container has no processes. When a shim dies, containerd 2 may report its containers
  * as exited and leave them running, beside their replacements. */
 void instance_kill_remaining(const struct kubelet_pod *pod, const struct kubelet_instance *instance);
 void container_set_wait(struct kubelet_container *c, const char *reason, const char *message);
 
-/* hook.c */
-int hook_run(struct kubelet_pod *pod, const struct kubelet_container *c, const json_t *spec,
-             const json_t *hook, const char *container_id, int64_t limit_s, struct err *err);
+/* hook.c. ERR_UNAVAILABLE: the runtime was, so the hook has no result. */
+int hook_run(const struct kubelet_container *c, const json_t *spec, const json_t *hook, const char *id,
+             int64_t limit_s, struct err *err);
+/* postStart runs as a task of its own, which wakes the pod. The probes begin when its result is collected. */
+void hook_begin_post_start(struct kubelet_container *c);
+int64_t hook_post_start_task(struct task *task);
+void hook_collect_post_start(struct kubelet_container *c, const json_t *object);
 
 /* probe.c */
 int64_t probe_task(struct task *task);

@@ -57,6 +57,11 @@ bool migrator_start_owed(const struct kubelet_container *c)
     return c->pod->move && c->pod->kubelet->migrator->start_owed(c);
 }
 
+bool migrator_has_moved(const struct kubelet_container *c, const char *id)
+{
+    return c->pod->move && c->pod->kubelet->migrator->has_moved(c, id);
+}
+
 bool migrator_restores(const struct kubelet_pod *pod)
 {
     return pod->move && pod->kubelet->migrator->restores(pod);

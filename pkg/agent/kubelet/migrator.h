@@ -32,6 +32,7 @@ struct migrator {
     bool (*volumes_expected)(const struct kubelet_pod *pod);
     int (*start_container)(struct kubelet_container *c, struct err *err);
     bool (*start_owed)(const struct kubelet_container *c);
+    bool (*has_moved)(const struct kubelet_container *c, const char *id);
     bool (*restores)(const struct kubelet_pod *pod);
 };
 
@@ -57,6 +58,8 @@ bool migrator_volumes_expected(const struct kubelet_pod *pod);
 int migrator_start_container(struct kubelet_container *c, struct err *err);
 /* Whether that has failed, and is tried again whatever the restart policy says. */
 bool migrator_start_owed(const struct kubelet_container *c);
+/* Whether an instance that the pod's status shows is missing here because of a migration, and is not lost. */
+bool migrator_has_moved(const struct kubelet_container *c, const char *id);
 /* Whether containers that start now are restored from a checkpoint: without hooks, and not yet with probes.
  */
 bool migrator_restores(const struct kubelet_pod *pod);

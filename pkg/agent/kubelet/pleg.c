@@ -1,18 +1,27 @@
 /*
- * The pod lifecycle event generator (PLEG): notifies a pod when one of its containers has exited. It listens
- * to the runtime's exit events, and relists after each (re)connection and periodically, in case an event was
- * lost. A runtime without events is polled every second while there are pods.
+ * The pod lifecycle event generator (PLEG): wakes a pod when the runtime has changed, so that it lists again.
+ * It listens to the runtime's exit events. It also relists all pods after each (re)connection and
+ * periodically, in case an event was lost. A runtime without events is polled every second while there are
+ * pods.
  */
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/mem.h"
+#include "codec/json.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/metrics/metrics.h"
+#include "kubelet/pod_listing.h"
+#include "kubelet/pod_origin.h"
 
 #include <poll.h>
 #include <string.h>
+#include <sys/param.h>
 
-#define RELIST_US (60 * INT64_C(1000000))
-#define CLOCK_JUMP_US INT64_C(2000000)
+#define MS INT64_C(1000)
+#define RELIST_US (60000 * MS)
+#define RELIST_SOON_US (1000 * MS)
+#define CLOCK_JUMP_US (2000 * MS)
+#define EXIT_LISTINGS_MAX 72 /* about a minute, after which a relist notices the exit */
 
 struct pleg {
     struct kubelet *k;
@@ -21,94 +30,138 @@ struct pleg {
     int64_t clock_offset_us; /* between the clocks */
 };
 
+/* ---- exit events ---- */
+
 /* Under k->lock. */
-static void mark(struct kubelet_pod *pod, struct kubelet_container *c)
+static bool note_exit(struct kubelet_pod *pod, const char *id)
 {
     pthread_mutex_lock(&pod->lock);
-    if (c) {
-        c->dirty = true;
-        c->refresh_tries = 1;
-    } else {
-        pod->sandbox_dirty = true;
+    bool match = pod->sandbox_id && !strcmp(pod->sandbox_id, id);
+    for (size_t i = 0; i < pod->container_count; i++)
+        match |= pod->containers[i]->now.id && !strcmp(pod->containers[i]->now.id, id);
+    if (match) {
+        pod->exits = pod->exits ?: json_object();
+        json_set_int(pod->exits, id, 0);
     }
     pthread_mutex_unlock(&pod->lock);
-    pool_schedule(pod->kubelet->pool, &pod->task, 0);
+    return match;
 }
 
-static void container_ended(struct kubelet *k, const char *id)
+/* False: no pod has it, or its pod is listing it for the first time just now. */
+static bool wake_for_exit(struct kubelet *k, const char *id)
 {
     pthread_mutex_lock(&k->lock);
-    for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        if (pod->sandbox_id && strcmp(pod->sandbox_id, id) == 0)
-            mark(pod, NULL);
-        for (size_t i = 0; i < pod->container_count; i++) {
-            struct kubelet_container *c = pod->containers[i];
-            pthread_mutex_lock(&pod->lock);
-            bool match = c->now.id && strcmp(c->now.id, id) == 0;
-            pthread_mutex_unlock(&pod->lock);
-            if (match)
-                mark(pod, c);
-        }
-    }
+    struct kubelet_pod *pod = k->pods;
+    while (pod && !note_exit(pod, id))
+        pod = pod->next;
+    if (pod)
+        pool_schedule(k->pool, &pod->task, 0);
     pthread_mutex_unlock(&k->lock);
+    return pod != NULL;
 }
 
-static bool listed_running(const Cri__ListContainersResponse *list, const char *id)
+/* containerd syncs the status to disk after the event, which takes seconds on a busy disk. */
+int64_t pleg_note_listing(struct kubelet_pod *pod, const struct pod_listing *listing)
 {
-    for (size_t i = 0; i < list->n_containers; i++)
-        if (strcmp(list->containers[i]->id, id) == 0)
-            return list->containers[i]->state == CRI__CONTAINER_STATE__CONTAINER_RUNNING;
-    return false;
+    int64_t fewest = INT64_MAX;
+    const char *id;
+    json_t *count;
+    void *next;
+    pod->checksum = listing_checksum(listing);
+    pthread_mutex_lock(&pod->lock);
+    json_object_foreach_safe(pod->exits, next, id, count)
+    {
+        int64_t listings = json_integer_value(count) + 1;
+        json_integer_set(count, listings);
+        if (listings > EXIT_LISTINGS_MAX || !listing_is_alive(listing, id))
+            json_object_del(pod->exits, id);
+        else
+            fewest = MIN(fewest, listings);
+    }
+    pthread_mutex_unlock(&pod->lock);
+    return fewest == INT64_MAX ? 0 : fewest <= 6 ? 5 * MS : fewest <= 12 ? 100 * MS : 1000 * MS;
 }
 
-static bool listed_ready(const Cri__ListPodSandboxResponse *list, const char *id)
+/* ---- relisting ---- */
+
+struct relist {
+    struct kubelet *k;
+    json_t *checksums; /* by the UID of a pod */
+    bool adds;         /* pods that the table lacks */
+    bool is_first;     /* no pod has been synced yet */
+};
+
+/* Under k->lock. Returns its pod; NULL: it is none of this node's. */
+static struct kubelet_pod *note_item(struct relist *r, Cri__Pair *const *labels, size_t count,
+                                     uint64_t checksum)
 {
-    for (size_t i = 0; i < list->n_items; i++)
-        if (strcmp(list->items[i]->id, id) == 0)
-            return list->items[i]->state == CRI__POD_SANDBOX_STATE__SANDBOX_READY;
-    return false;
+    struct kubelet *k = r->k;
+    const char *uid = cri_pair_get(labels, count, LABEL_POD_UID);
+    const char *name = cri_pair_get(labels, count, LABEL_POD_NAME);
+    const char *namespace = cri_pair_get(labels, count, LABEL_POD_NAMESPACE);
+    if (!uid || !name || !namespace)
+        return NULL;
+    json_set_int(r->checksums, uid, (int64_t)((uint64_t)json_int_or(0, r->checksums, uid) + checksum));
+    struct kubelet_pod *pod = kubelet_pod_find(k, uid);
+    if (!pod && r->adds && (k->own_containerd || pod_origin_is_node(k->data_dir, labels, count)))
+        pod = kubelet_pod_add_found(k, uid, namespace, name);
+    return pod;
 }
 
-static void compare(struct kubelet *k, const Cri__ListContainersResponse *containers,
-                    const Cri__ListPodSandboxResponse *sandboxes)
+/* Under k->lock. */
+static void compare(struct relist *r, const struct pod_listing *all)
 {
+    struct kubelet *k = r->k;
+    for (size_t i = 0; i < all->sandboxes->n_items; i++) {
+        const Cri__PodSandbox *item = all->sandboxes->items[i];
+        struct kubelet_pod *pod = note_item(r, item->labels, item->n_labels, listing_sandbox_checksum(item));
+        if (pod && r->is_first && listing_is_ready(item)) /* so that its namesakes wait from the start */
+            pod->sandbox = POD_SANDBOX_READY;
+    }
+    for (size_t i = 0; i < all->containers->n_containers; i++) {
+        const Cri__Container *item = all->containers->containers[i];
+        struct kubelet_pod *pod =
+            note_item(r, item->labels, item->n_labels, listing_container_checksum(item));
+        if (pod && r->is_first)
+            pod->has_unread_containers = true;
+    }
+    for (struct kubelet_pod *pod = k->pods; pod && !r->is_first; pod = pod->next)
+        if (pod->checksum != (uint64_t)json_int_or(0, r->checksums, pod->uid))
+            pool_schedule(k->pool, &pod->task, 0);
+}
+
+int pleg_relist(struct kubelet *k, bool is_first, struct err *err)
+{
+    pod_listing_auto struct pod_listing all = {0};
+    json_auto_t *checksums = json_object();
+    unsigned removals = k->pod_removals;
+    int rc = k->rt->ops->list_sandboxes(k->rt, &all.sandboxes, err)
+                 ?: k->rt->ops->list_containers(k->rt, NULL, &all.containers, err);
+    if (rc)
+        return rc;
     pthread_mutex_lock(&k->lock);
-    for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        if (pod->sandbox == POD_SANDBOX_READY && pod->sandbox_id && !listed_ready(sandboxes, pod->sandbox_id))
-            mark(pod, NULL);
-        for (size_t i = 0; i < pod->container_count; i++) {
-            struct kubelet_container *c = pod->containers[i];
-            pthread_mutex_lock(&pod->lock);
-            bool ended =
-                c->now.id && c->now.state == POD_STATE_RUNNING && !listed_running(containers, c->now.id);
-            pthread_mutex_unlock(&pod->lock);
-            if (ended)
-                mark(pod, c);
-        }
-    }
+    /* A pod that was removed meanwhile may still be in the lists. */
+    compare(&(struct relist){k, checksums, removals == k->pod_removals, is_first}, &all);
     pthread_mutex_unlock(&k->lock);
+    return 0;
 }
 
 static void relist(struct pleg *pleg)
 {
     struct kubelet *k = pleg->k;
     int64_t previous_us = pleg->relisted_us;
-    struct err err;
-    Cri__ListContainersResponse *containers = NULL;
-    Cri__ListPodSandboxResponse *sandboxes = NULL;
     pthread_mutex_lock(&k->lock);
     bool empty = k->pod_count == 0;
     pthread_mutex_unlock(&k->lock);
     pleg->relisted_us = empty ? 0 : clock_mono_us();
     if (empty)
         return;
-    if (k->rt->ops->list_containers(k->rt, NULL, &containers, &err) == 0 &&
-        k->rt->ops->list_sandboxes(k->rt, &sandboxes, &err) == 0)
-        compare(k, containers, sandboxes);
-    cri_free(containers);
-    cri_free(sandboxes);
+    if (pleg_relist(k, false, NULL))
+        pleg->relist_us = clock_mono_us() + RELIST_SOON_US;
     kubelet_metrics_relisted(pleg->relisted_us, previous_us);
 }
+
+/* ---- the thread ---- */
 
 bool pleg_clock_moved(int64_t *offset_us, int64_t wall_us, int64_t mono_us)
 {
@@ -138,9 +191,9 @@ static bool on_event(void *arg, const char *id)
 {
     struct pleg *pleg = arg;
     follow_clock(pleg);
-    if (id) {
-        container_ended(pleg->k, id);
-    } else if (clock_mono_us() >= pleg->relist_us) {
+    if (id && !wake_for_exit(pleg->k, id)) {
+        pleg->relist_us = MIN(pleg->relist_us, clock_mono_us() + RELIST_SOON_US);
+    } else if (!id && clock_mono_us() >= pleg->relist_us) {
         pleg->relist_us = clock_mono_us() + RELIST_US;
         relist(pleg);
     }

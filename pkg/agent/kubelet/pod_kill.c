@@ -6,12 +6,14 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cgroup/pod_cgroup.h"
+#include "cgroup/processes.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "kubelet/device/devices.h"
 #include "kubelet/device/dra.h"
 #include "kubelet/image_volume.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/pod_listing.h"
 #include "kubelet/shim_groups.h"
 #include "volume/drivers/nfs_volume.h"
 #include "volume/volume.h"
@@ -57,19 +59,16 @@ void pod_order_kills(struct kubelet_pod *pod, size_t stop_from)
     }
 }
 
-/* The hook takes its time out of the grace period. */
-static int64_t run_pre_stop(struct kubelet_container *c, const json_t *object, const char *id,
-                            int64_t grace_s)
+/* ERR_UNAVAILABLE: it has to be repeated. */
+static int run_pre_stop(struct kubelet_container *c, const json_t *object, const char *id, int64_t grace_s)
 {
     const json_t *spec = object ? pod_container_spec(object, c) : NULL;
     const json_t *hook = json_at(spec, "lifecycle", "preStop");
     struct err err;
-    if (!hook || grace_s <= 0)
-        return grace_s;
-    int64_t start = clock_mono_us();
-    if (hook_run(c->pod, c, spec, hook, id, grace_s, &err))
+    int rc = hook && grace_s > 0 ? hook_run(c, spec, hook, id, grace_s, &err) : 0;
+    if (rc && rc != ERR_UNAVAILABLE)
         container_event(c, object, EVENT_WARNING, "FailedPreStopHook", "PreStopHook failed");
-    return grace_s - (clock_mono_us() - start) / 1000000;
+    return rc == ERR_UNAVAILABLE ? rc : 0;
 }
 
 int pod_stop_container(struct kubelet *k, const char *id, int64_t grace_s, struct err *err)
@@ -83,25 +82,29 @@ int pod_end_container(struct kubelet_container *c, const json_t *object, const c
     instance_refresh(c);
     if (c->now.state == POD_STATE_EXITED)
         return 0;
-    grace_s = run_pre_stop(c, object, id, grace_s > GRACE_MAX_S ? GRACE_MAX_S : grace_s);
-    int rc = pod_stop_container(c->pod->kubelet, id, grace_s, err);
+    int64_t began_us = clock_mono_us();
+    grace_s = grace_s > GRACE_MAX_S ? GRACE_MAX_S : grace_s;
+    if (run_pre_stop(c, object, id, grace_s))
+        return err_set(err, ERR_UNAVAILABLE, "the container runtime does not respond");
+    int rc = pod_stop_container(c->pod->kubelet, id, grace_s - (clock_mono_us() - began_us) / 1000000, err);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
-/* Runs the hook once. False: the container is not being stopped. */
-static bool begin_kill(struct kubelet_container *c)
+/* Runs the hook until it has a result. It takes its time out of the grace period. */
+static int begin_kill(struct kubelet_container *c)
 {
     pthread_mutex_lock(&c->pod->lock);
-    bool killing = c->killing, first = killing && !c->kill_began_us;
-    int64_t grace_s = c->kill_grace_s;
-    if (first)
-        c->kill_began_us = clock_mono_us();
+    bool has_begun = c->kill_began_us != 0;
+    int64_t grace_s = c->kill_grace_s, began_us = clock_mono_us();
     pthread_mutex_unlock(&c->pod->lock);
-    if (first) {
-        json_auto_t *object = kubelet_pod_object(c->pod);
-        run_pre_stop(c, object, c->kill_id, grace_s);
-    }
-    return killing;
+    if (has_begun)
+        return 0;
+    json_auto_t *object = kubelet_pod_object(c->pod);
+    int rc = run_pre_stop(c, object, c->kill_id, grace_s);
+    pthread_mutex_lock(&c->pod->lock);
+    c->kill_began_us = rc ? 0 : began_us;
+    pthread_mutex_unlock(&c->pod->lock);
+    return rc;
 }
 
 int64_t pod_kill_task(struct task *task)
@@ -110,8 +113,13 @@ int64_t pod_kill_task(struct task *task)
         (struct kubelet_container *)((char *)task - offsetof(struct kubelet_container, kill_task));
     struct kubelet *k = c->pod->kubelet;
     struct err err;
-    if (!begin_kill(c))
+    pthread_mutex_lock(&c->pod->lock);
+    bool is_due = c->killing && !c->killed;
+    pthread_mutex_unlock(&c->pod->lock);
+    if (!is_due)
         return POOL_NEVER;
+    if (begin_kill(c))
+        return clock_mono_us() + POD_OBSERVE_RETRY_US;
     pthread_mutex_lock(&c->pod->lock);
     int64_t used_us = clock_mono_us() - c->kill_began_us, grace_s = c->kill_grace_s - used_us / 1000000;
     bool waits = c->kill_waits;
@@ -130,23 +138,18 @@ int64_t pod_kill_task(struct task *task)
         return retry_us;
     }
     pthread_mutex_lock(&c->pod->lock);
-    c->killing = false;
-    c->dirty = true;
+    c->killed = true;
     pthread_mutex_unlock(&c->pod->lock);
     pool_schedule(k->pool, &c->pod->task, 0);
     return POOL_NEVER;
 }
 
-/* A sandbox is stopped with what runs in it, at once. */
-static void stop_containers(struct kubelet *k, const char *sandbox)
+void pod_collect_kill(struct kubelet_container *c)
 {
-    Cri__ListContainersResponse *list = NULL;
-    if (k->rt->ops->list_containers(k->rt, sandbox, &list, NULL))
-        return;
-    for (size_t i = 0; i < list->n_containers; i++)
-        if (list->containers[i]->state == CRI__CONTAINER_STATE__CONTAINER_RUNNING)
-            pod_stop_container(k, list->containers[i]->id, 0, NULL);
-    cri_free(list);
+    pthread_mutex_lock(&c->pod->lock);
+    if (c->killed)
+        c->killing = c->killed = false;
+    pthread_mutex_unlock(&c->pod->lock);
 }
 
 int pod_stop_sandbox(struct kubelet *k, const char *id, struct err *err)
@@ -155,27 +158,26 @@ int pod_stop_sandbox(struct kubelet *k, const char *id, struct err *err)
     return k->rt->ops->stop_sandbox(k->rt, id, err);
 }
 
-/* Every container and sandbox of the pod in the runtime, whether we know it or not. */
+/* A sandbox is stopped with what runs in it, at once. So its containers get their time first. */
 static int remove_from_runtime(struct kubelet_pod *pod, struct err *err)
 {
     struct kubelet *k = pod->kubelet;
-    Cri__ListPodSandboxResponse *list = NULL;
-    int rc = k->rt->ops->list_sandboxes(k->rt, &list, err);
-    if (rc)
-        return rc;
-    for (size_t i = 0; rc == 0 && i < list->n_items; i++) {
-        const Cri__PodSandbox *sandbox = list->items[i];
-        const char *uid = cri_pair_get(sandbox->labels, sandbox->n_labels, LABEL_POD_UID);
-        if (!uid || strcmp(uid, pod->uid) != 0)
-            continue;
-        stop_containers(k, sandbox->id);
-        rc = pod_stop_sandbox(k, sandbox->id, err);
-        if (rc == 0)
-            rc = k->rt->ops->remove_sandbox(k->rt, sandbox->id, err); /* and the containers in it */
+    pod_listing_auto struct pod_listing listing = {0};
+    int rc = k->rt->ops->list_pod(k->rt, pod->uid, &listing.sandboxes, &listing.containers, err);
+    for (size_t i = 0; rc == 0 && i < listing.containers->n_containers; i++) {
+        const Cri__Container *container = listing.containers->containers[i];
+        if (listing_state(container->state) == POD_STATE_RUNNING)
+            pod_stop_container(k, container->id, 0, NULL);
+        else
+            processes_kill_remaining(pod->uid, container->id);
+    }
+    for (size_t i = 0; rc == 0 && i < listing.sandboxes->n_items; i++) {
+        const char *id = listing.sandboxes->items[i]->id;
+        rc = pod_stop_sandbox(k, id, err)
+                 ?: k->rt->ops->remove_sandbox(k->rt, id, err); /* and its containers */
         if (rc == ERR_NOT_FOUND)
             rc = 0;
     }
-    cri_free(list);
     return rc;
 }
 

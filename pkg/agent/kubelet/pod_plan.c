@@ -33,14 +33,20 @@ bool pod_restarts(enum pod_restart restart, const struct pod_plan_container *con
         return false;
     if (container->own_restart)
         restart = container->restart;
+    bool failed = container->exit_code != 0 || container->interrupted;
     if (container->kind == POD_CONTAINER_INIT)
-        return container->exit_code != 0 && restart != POD_RESTART_NEVER;
-    return restart == POD_RESTART_ALWAYS || (restart == POD_RESTART_ON_FAILURE && container->exit_code != 0);
+        return failed && restart != POD_RESTART_NEVER;
+    return restart == POD_RESTART_ALWAYS || (restart == POD_RESTART_ON_FAILURE && failed);
 }
 
 static bool alive(const struct pod_plan_container *c)
 {
-    return c->state == POD_STATE_RUNNING || c->state == POD_STATE_CREATED;
+    return c->state == POD_STATE_RUNNING;
+}
+
+static bool is_unstarted(const struct pod_plan_container *c)
+{
+    return c->state == POD_STATE_NONE || c->state == POD_STATE_CREATED;
 }
 
 /* No wait is longer than the longest back-off: what lies further ahead was noted by a clock that has been set
@@ -54,29 +60,36 @@ static void start_or_wait(struct pod_plan *out, const struct pod_plan_view *view
 {
     const struct pod_plan_container *c = &view->containers[index];
     int64_t at = c->retry_us;
+    if (out->awaits_hook || c->killing)
+        return;
     if (c->state == POD_STATE_EXITED && !c->changed) {
         int64_t backoff_end = c->finished_us + pod_backoff_us(c->crashes);
         at = backoff_end > at ? backoff_end : at;
     }
-    if (is_to_come(view, at))
+    if (is_to_come(view, at)) {
         wake(out, at);
-    else
-        add(out, POD_ACTION_START, index, POD_KILL_OVER);
+        return;
+    }
+    add(out, POD_ACTION_START, index, POD_KILL_OVER);
+    out->awaits_hook = c->has_post_start;
 }
 
 /* A running container that has to go before its next instance starts. */
-static bool kill_if_wrong(struct pod_plan *out, const struct pod_plan_view *view, size_t index)
+static void kill_if_wrong(struct pod_plan *out, const struct pod_plan_view *view, size_t index)
 {
     const struct pod_plan_container *c = &view->containers[index];
     if (c->killing)
-        return true;
-    if (c->changed)
+        return;
+    if (c->former)
+        add(out, POD_ACTION_KILL, index, POD_KILL_SANDBOX);
+    else if (c->changed)
         add(out, POD_ACTION_KILL, index, POD_KILL_CHANGED);
+    else if (c->hook_failed)
+        add(out, POD_ACTION_KILL, index, POD_KILL_HOOK_FAILED);
     else if (c->unhealthy)
         add(out, POD_ACTION_KILL, index, POD_KILL_UNHEALTHY);
-    else
-        return false;
-    return true;
+    else if (c->interrupted)
+        add(out, POD_ACTION_KILL, index, POD_KILL_INTERRUPTED);
 }
 
 enum init_result { INIT_GOING, INIT_DONE, INIT_FAILED };
@@ -105,7 +118,7 @@ static enum init_result plan_init(struct pod_plan *out, const struct pod_plan_vi
         if (c->kind == POD_CONTAINER_APP)
             break;
         if (c->kind == POD_CONTAINER_INIT) {
-            bool succeeded = c->state == POD_STATE_EXITED && c->exit_code == 0;
+            bool succeeded = c->state == POD_STATE_EXITED && c->exit_code == 0 && !c->interrupted;
             if (apps_started || (succeeded && is_current(c)))
                 continue;
             if (c->state == POD_STATE_EXITED && !succeeded && !pod_restarts(view->restart, c))
@@ -137,7 +150,7 @@ static bool plan_apps(struct pod_plan *out, const struct pod_plan_view *view)
         if (alive(c)) {
             kill_if_wrong(out, view, i);
             going = true;
-        } else if (c->state == POD_STATE_NONE || c->changed || pod_restarts(view->restart, c)) {
+        } else if (is_unstarted(c) || c->changed || pod_restarts(view->restart, c)) {
             start_or_wait(out, view, i);
             going = true;
         }
@@ -148,8 +161,7 @@ static bool plan_apps(struct pod_plan *out, const struct pod_plan_view *view)
 static void plan_ephemeral(struct pod_plan *out, const struct pod_plan_view *view)
 {
     for (size_t i = 0; i < view->container_count; i++)
-        if (view->containers[i].kind == POD_CONTAINER_EPHEMERAL &&
-            view->containers[i].state == POD_STATE_NONE)
+        if (view->containers[i].kind == POD_CONTAINER_EPHEMERAL && is_unstarted(&view->containers[i]))
             start_or_wait(out, view, i);
 }
 
@@ -210,7 +222,7 @@ static void plan_sandbox(struct pod_plan *out, const struct pod_plan_view *view)
         const struct pod_plan_container *c = &view->containers[i];
         if (c->state != POD_STATE_NONE)
             fresh = false;
-        if (c->kind == POD_CONTAINER_APP && (c->state == POD_STATE_NONE || pod_restarts(view->restart, c)))
+        if (c->kind == POD_CONTAINER_APP && (is_unstarted(c) || pod_restarts(view->restart, c)))
             wanted = true;
     }
     if (!fresh && (!wanted || view->restart == POD_RESTART_NEVER))
@@ -221,9 +233,8 @@ static void plan_sandbox(struct pod_plan *out, const struct pod_plan_view *view)
         add(out, POD_ACTION_CREATE_SANDBOX, 0, POD_KILL_OVER);
 }
 
-void pod_plan(struct pod_plan *out, const struct pod_plan_view *view)
+static void plan_pod(struct pod_plan *out, const struct pod_plan_view *view)
 {
-    *out = (struct pod_plan){.wake_us = INT64_MAX};
     out->initialized = any_app_started(view, true);
     if (view->deadline_us && !view->ended && !view->deleting) {
         out->deadline_exceeded = view->now_us >= view->deadline_us;
@@ -246,10 +257,20 @@ void pod_plan(struct pod_plan *out, const struct pod_plan_view *view)
         return;
     }
     plan_ephemeral(out, view);
+    for (size_t i = 0; i < view->container_count; i++)
+        out->awaits_hook |= view->containers[i].in_post_start;
     if (plan_kill_superseded(out, view))
         return;
     enum init_result init = plan_init(out, view, any_app_started(view, false));
     out->initialized = out->initialized || init == INIT_DONE;
     if (init == INIT_FAILED || (init == INIT_DONE && !plan_apps(out, view)))
         plan_over(out, view);
+}
+
+void pod_plan(struct pod_plan *out, const struct pod_plan_view *view)
+{
+    *out = (struct pod_plan){.wake_us = INT64_MAX};
+    plan_pod(out, view);
+    if (view->has_surplus_sandbox)
+        add(out, POD_ACTION_STOP_SURPLUS_SANDBOX, 0, POD_KILL_OVER);
 }

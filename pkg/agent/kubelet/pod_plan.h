@@ -1,6 +1,7 @@
 /*
- * Decides the next action for a pod. It is a pure function of the pod's spec, the runtime's state, the probe
- * results and the time. pod_sync.c carries the action out and asks again.
+ * Decides the next actions for a pod. It is a pure function of the pod's spec, of what pod_observe.c has
+ * found in the runtime, in the pod's status and on the disk, of the results of hooks and probes, and of the
+ * time. pod_sync.c carries the actions out and asks again.
  *
  * Rules (Kubernetes' pod lifecycle):
  *   - one sandbox at a time; without a ready one nothing else starts;
@@ -8,6 +9,8 @@
  *     until it has started, and is then kept running;
  *   - then all app containers start at once; one that exits is restarted according to the restart policy:
  *     the first time without delay, then with a back-off of 10 s that doubles up to 5 min;
+ *   - a container that the kubelet has stopped has not succeeded, whatever it exits with;
+ *   - while a postStart hook runs, only ephemeral containers start;
  *   - after a restart rule with RestartAllContainers has matched, all are stopped, and the sequence begins
  *     again in the same sandbox;
  *   - ephemeral containers start once, as soon as there is a sandbox, regardless of the others;
@@ -55,6 +58,8 @@ struct pod_plan_container {
     bool former;      /* it ran in a sandbox that another one has replaced */
     bool superseded;  /* it is from before a restart of all containers */
     bool killing;     /* is being stopped */
+    bool interrupted; /* the kubelet has begun to stop it, perhaps before a crash */
+    bool has_post_start, in_post_start, hook_failed;
     int64_t retry_us; /* the last attempt to start it failed: not before this time; 0: none */
 };
 
@@ -68,6 +73,7 @@ struct pod_plan_view {
     bool clear;          /* once it has ended, nothing of it is to stay on the host */
     int64_t deadline_us; /* activeDeadlineSeconds; 0: none */
     enum pod_sandbox_state sandbox;
+    bool has_surplus_sandbox;
     int64_t sandbox_retry_us;
     bool removed;                                /* nothing of it is left in the runtime and on the host */
     const struct pod_plan_container *containers; /* init and sidecars in order, apps, ephemeral ones */
@@ -77,9 +83,10 @@ struct pod_plan_view {
 
 enum pod_action_type {
     POD_ACTION_CREATE_SANDBOX,
-    POD_ACTION_START, /* container `index`: a new instance */
+    POD_ACTION_START, /* container `index`: a new instance, or the one that is only created */
     POD_ACTION_KILL,  /* container `index` */
     POD_ACTION_STOP_SANDBOX,
+    POD_ACTION_STOP_SURPLUS_SANDBOX,
     POD_ACTION_REMOVE, /* containers, sandbox, volumes, directories */
     POD_ACTION_FINISH, /* the API object can go */
 };
@@ -87,6 +94,8 @@ enum pod_action_type {
 enum pod_kill_reason {
     POD_KILL_OVER,
     POD_KILL_UNHEALTHY,
+    POD_KILL_HOOK_FAILED,
+    POD_KILL_INTERRUPTED, /* an earlier stop has not been completed */
     POD_KILL_CHANGED,
     POD_KILL_SANDBOX,
     POD_KILL_SUPERSEDED
@@ -106,6 +115,7 @@ struct pod_plan {
     bool over;        /* the pod has ended or is being deleted */
     bool deadline_exceeded;
     bool initialized; /* all init containers are done */
+    bool awaits_hook; /* further containers start after a postStart hook */
 };
 
 void pod_plan(struct pod_plan *out, const struct pod_plan_view *view);

@@ -1,7 +1,9 @@
 /* Creates sandboxes and containers: environment, mounts, and the sequence of runtime calls. */
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/tree_remove.h"
 #include "cgroup/huge_pages.h"
 #include "cgroup/pod_cgroup.h"
 #include "client/kube.h"
@@ -23,6 +25,7 @@
 #include "kubelet/shim_groups.h"
 #include "kubelet/sleep/hibernate.h"
 #include "kubelet/slots.h"
+#include "pack/flow.h"
 #include "volume/csi/csi.h"
 #include "volume/pod_user.h"
 #include "volume/selinux.h"
@@ -101,18 +104,17 @@ static char *addresses_of(const struct kubelet *k, const Cri__PodSandboxNetworkS
     return mem_strdup(network->ip);
 }
 
-/* Takes the text over. The probes of adopted containers have waited for it. */
+/* Takes the text over. */
 static void take_addresses(struct kubelet_pod *pod, char *ips)
 {
-    bool is_first = !pod->ip;
     pthread_mutex_lock(&pod->lock);
     free(pod->ip);
     free(pod->ips);
     pod->ips = ips;
     pod->ip = mem_strndup(ips, strcspn(ips, ","));
     pthread_mutex_unlock(&pod->lock);
-    for (size_t i = 0; is_first && i < pod->container_count; i++)
-        probe_container_schedule(pod->containers[i]);
+    pod->has_addresses = true;
+    pod->sandbox_failures = 0;
 }
 
 /* Reads the sandbox's state and address. */
@@ -194,32 +196,35 @@ static bool has_own_hosts(const json_t *object)
            json_array_size(json_at(object, "spec", "hostAliases")) > 0;
 }
 
-/* /etc/hosts of the pod's containers. */
-static int write_hosts(struct kubelet_pod *pod, const json_t *object, const char *dir, struct err *err)
+/* /etc/hosts of the pod's containers. It is written in place, since others may have it mounted. */
+static int ensure_hosts(const struct kubelet_pod *pod, const json_t *object, const char *path,
+                        struct err *err)
 {
-    struct buf text buf_auto = BUF_INIT;
-    char *path mem_auto = mem_printf("%s/etc-hosts", dir);
+    buf_auto struct buf text = BUF_INIT, present = BUF_INIT;
+    struct stat st;
     if (json_bool_at(object, "spec", "hostNetwork"))
         put_host_names(&text);
     else
         put_names(&text, pod, object);
     put_aliases(&text, object);
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    bool exists = !lstat(path, &st);
+    if (exists && S_ISDIR(st.st_mode)) /* the runtime makes one where a mount has no source */
+        tree_remove(path);
+    else if (exists && (size_t)st.st_size == text.len && !file_read(&present, path, NULL) &&
+             !strcmp(buf_str(&present), buf_str(&text)))
+        return 0;
+    flow_auto_fd int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     if (fd < 0 || write(fd, text.data, text.len) != (ssize_t)text.len || fchmod(fd, 0644) != 0)
-        err_set_errno(err, "write %s", path);
-    else
-        err->code = 0;
-    if (fd >= 0)
-        close(fd);
-    return err->code;
+        return err_set_errno(err, "write %s", path);
+    return 0;
 }
 
 /* The message for the runtime, with what it needs only once. */
 static Cri__PodSandboxConfig *sandbox_config(struct kubelet_pod *pod, const json_t *object,
-                                             const struct pod_config_context *context)
+                                             const struct pod_config_context *context, uint32_t attempt)
 {
     char *warning mem_auto = NULL;
-    Cri__PodSandboxConfig *config = pod_config_sandbox(context, pod->sandbox_attempt);
+    Cri__PodSandboxConfig *config = pod_config_sandbox(context, attempt);
     config->dns_config = pod_dns(object, pod->kubelet->cluster_dns, "", &warning);
     if (warning)
         event_record(pod->kubelet->events, object, EVENT_WARNING, "DNSConfigForming", "%s", warning);
@@ -227,20 +232,29 @@ static Cri__PodSandboxConfig *sandbox_config(struct kubelet_pod *pod, const json
 }
 
 /* Memory that comes from another node goes on without init containers. */
-static void take_sandbox(struct kubelet_pod *pod, char *id)
+void pod_take_sandbox(struct kubelet_pod *pod, const char *id, uint32_t attempt)
 {
     struct kubelet *k = pod->kubelet;
     bool replaces = pod->sandbox_id != NULL;
     for (size_t i = 0; replaces && !migrator_restores(pod) && i < pod->container_count; i++)
-        pod->containers[i]->now.former = true;
+        pod->containers[i]->now.former = pod->containers[i]->now.id != NULL;
     pthread_mutex_lock(&k->lock);
     free(pod->sandbox_id);
-    pod->sandbox_id = id;
+    pod->sandbox_id = mem_strdup(id);
     pthread_mutex_unlock(&k->lock);
-    pod->sandbox_failures = 0;
-    migrator_notice_sandbox(pod);
+    pod->sandbox_attempt = attempt;
+    pod->has_addresses = false;
+    if (pod->observed)
+        migrator_notice_sandbox(pod);
     if (replaces)
         kubelet_sweep_later(k);
+}
+
+/* The logs come first, since the name of their directory tells whose the other one is. */
+int pod_make_dirs(const struct kubelet_pod *pod, struct err *err)
+{
+    mem_auto char *logs = kubelet_pod_log_dir(pod), *dir = kubelet_pod_dir(pod);
+    return volume_make_dirs(logs, 0755, err) ?: volume_make_dirs(dir, 0750, err);
 }
 
 static int create_sandbox(struct kubelet_pod *pod, const json_t *object)
@@ -248,28 +262,25 @@ static int create_sandbox(struct kubelet_pod *pod, const json_t *object)
     struct kubelet *k = pod->kubelet;
     struct err err = {0};
     char *logs mem_auto = kubelet_pod_log_dir(pod);
-    char *dir mem_auto = kubelet_pod_dir(pod), *hostname mem_auto = NULL, *handler mem_auto = NULL;
+    char *id mem_auto = NULL, *hostname mem_auto = NULL, *handler mem_auto = NULL;
+    uint32_t attempt = pod->next_sandbox_attempt++; /* the name of a failed one may be taken for a while */
     if (pod->sandbox_id) {
         event_record(k->events, object, EVENT_NORMAL, "SandboxChanged",
                      "Pod sandbox changed, it will be killed and re-created.");
         pod_stop_sandbox(k, pod->sandbox_id, NULL);
-        pod->sandbox_attempt++;
     }
     int rc = pod_kernel_hostname(&hostname, object, &err);
     if (rc == 0)
         rc = choose_handler(pod, object, &handler, &err);
     if (rc == 0)
-        rc = volume_make_dirs(logs, 0755, &err);
-    if (rc == 0)
-        rc = volume_make_dirs(dir, 0750, &err);
+        rc = pod_make_dirs(pod, &err);
     if (rc == 0)
         rc = pod_cgroup_set(object, &err) ?: pod_cgroup_limit_pids(object, k->settings.pod_pids_max, &err);
     if (rc == 0 && json_is_false(json_at(object, "spec", "hostUsers")))
         rc = user_range_take(pod, &err);
-    char *id = NULL;
     if (rc == 0) {
         struct pod_config_context context = config_context(pod, object, logs);
-        Cri__PodSandboxConfig *config = sandbox_config(pod, object, &context);
+        Cri__PodSandboxConfig *config = sandbox_config(pod, object, &context, attempt);
         struct shim_group *group = pod->other_handler ? NULL : shim_groups_join(k->shim_groups, config);
         rc = k->rt->ops->run_sandbox(k->rt, config, handler, &id, &err);
         shim_groups_joined(k->shim_groups, group, id);
@@ -279,15 +290,11 @@ static int create_sandbox(struct kubelet_pod *pod, const json_t *object)
         event_record(k->events, object, EVENT_WARNING, "FailedCreatePodSandBox",
                      "Failed to create pod sandbox: %s", err.message);
         k->network_ready = false;
-        pod->sandbox_attempt++; /* the name of a failed one may be taken for a while */
         pod->sandbox_retry_us = retry_time_us(++pod->sandbox_failures, RETRY_MIN_US * 5, RETRY_MIN_US * 300);
         return rc;
     }
-    take_sandbox(pod, id);
-    rc = pod_sandbox_refresh(pod);
-    if (rc == 0)
-        rc = write_hosts(pod, object, dir, &err);
-    return rc;
+    pod_take_sandbox(pod, id, attempt);
+    return pod_sandbox_refresh(pod);
 }
 
 /* Without a plugin the runtime would leave a sandbox that it cannot remove either. One that does not answer
@@ -423,6 +430,7 @@ static int gather_mounts(struct pod_mounts *mounts, struct kubelet_pod *pod, con
         own_hosts = own_hosts || strcmp(mounts->items[i].container_path, "/etc/hosts") == 0;
     if (rc == 0 && !own_hosts && has_own_hosts(object)) {
         char *hosts mem_auto = mem_printf("%s/etc-hosts", dir);
+        rc = ensure_hosts(pod, object, hosts, err);
         pod_mounts_add(mounts, hosts, "/etc/hosts", false);
         mounts->items[mounts->count - 1].relabel = true;
     }
@@ -535,47 +543,6 @@ static int create(struct kubelet_container *c, const json_t *object, const json_
     return rc;
 }
 
-/* The instance before the last is of no further use: `logs --previous` and lastState want only one. */
-static void shift_instances(struct kubelet_container *c, char *id, uint32_t attempt)
-{
-    struct kubelet *k = c->pod->kubelet;
-    bool had_last = c->now.id && c->last.id;
-    uint32_t old_attempt = 0;
-    pthread_mutex_lock(&c->pod->lock);
-    if (c->now.id) {
-        old_attempt = c->last.attempt;
-        instance_clear(&c->last);
-        c->last = c->now;
-        c->now = (struct kubelet_instance){0};
-    }
-    c->now.id = id;
-    c->now.attempt = attempt;
-    c->now.pod_restarts = c->pod->restarts;
-    c->now.resources = json_incref(c->granted);
-    c->now.state = POD_STATE_CREATED;
-    pthread_mutex_unlock(&c->pod->lock);
-    if (!had_last)
-        return;
-    kubelet_sweep_later(k);
-    container_remove_logs(c, old_attempt < attempt ? old_attempt + 1 : attempt);
-}
-
-static void after_start(struct kubelet_container *c, const json_t *object, const json_t *spec)
-{
-    const json_t *hook = json_at(spec, "lifecycle", "postStart");
-    struct err err;
-    if (hook && hook_run(c->pod, c, spec, hook, c->now.id, 0, &err)) {
-        container_event(c, object, EVENT_WARNING, "FailedPostStartHook", "PostStartHook failed");
-        container_set_wait(c, "PostStartHookError", err.message);
-        pthread_mutex_lock(&c->pod->lock);
-        c->ready = false;
-        pthread_mutex_unlock(&c->pod->lock);
-        pod_kill_container(c->pod, object, c,
-                           json_int_or(30, object, "spec", "terminationGracePeriodSeconds"),
-                           "FailedPostStartHook");
-    }
-}
-
 static void tell_unapplied(struct kubelet_container *c, const json_t *object, const json_t *spec)
 {
     if (!c->pod->kubelet->selinux_label && json_object_get(selinux_options(object, spec), "level"))
@@ -587,13 +554,22 @@ static void tell_unapplied(struct kubelet_container *c, const json_t *object, co
                         "cgroup controller");
 }
 
-void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct kubelet_container *c)
+static void note_start_failure(struct kubelet_container *c, const json_t *object, const char *reason,
+                               const struct err *err)
 {
+    container_start_failed(c, object, reason, err->message,
+                           retry_time_us(++c->start_failures, RETRY_MIN_US * 10, RETRY_MIN_US * 100));
+}
+
+/* False: it has set why the container waits. */
+static bool create_instance(struct kubelet_container *c, const json_t *object)
+{
+    struct kubelet_pod *pod = c->pod;
     struct err err = {0};
     const json_t *spec = pod_container_spec(object, c);
     const char *reason = "CreateContainerConfigError";
     char *id = NULL;
-    bool restart = c->now.id && !c->now.slept;
+    bool restart = c->now.state == POD_STATE_EXITED && !c->now.slept;
     uint32_t attempt = c->now.id ? c->now.attempt + 1 : 0;
     Cri__ImageStatusResponse *image = NULL;
     int rc = image_volumes_mount(c, object, spec);
@@ -602,7 +578,7 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
                               json_str_or_empty(spec, "imagePullPolicy"), &image);
     if (rc) {
         cri_free(image);
-        return;
+        return false;
     }
     rc = check_needs(c, spec, &err);
     if (rc == 0 && !migrator_restores(pod))
@@ -613,63 +589,70 @@ void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct k
         rc = create(c, object, spec, image, attempt, c->restarts + restart, &id, &reason, &err);
     cri_free(image);
     if (rc) {
-        container_start_failed(c, object, reason, err.message,
-                               retry_time_us(++c->start_failures, RETRY_MIN_US * 10, RETRY_MIN_US * 100));
-        return;
+        note_start_failure(c, object, reason, &err);
+        return false;
     }
     if (restart) {
         c->restarts++;
-        bool initialized =
-            c->kind == POD_CONTAINER_INIT && c->now.exit_code == 0 && !restart_policy_restarts_all(spec, 0);
+        bool initialized = c->kind == POD_CONTAINER_INIT && c->now.exit_code == 0 && !c->now.interrupted &&
+                           !restart_policy_restarts_all(spec, 0);
         c->crashes = initialized || pod_container_changed(c, object) ? 0 : c->crashes + 1;
     }
-    shift_instances(c, id, attempt);
+    container_take_instance(c, (struct kubelet_instance){.id = id,
+                                                         .state = POD_STATE_CREATED,
+                                                         .attempt = attempt,
+                                                         .pod_restarts = pod->restarts,
+                                                         .resources = json_incref(c->granted)});
     container_event(c, object, EVENT_NORMAL, "Created", "Container created");
     tell_unapplied(c, object, spec);
-    hibernate_order_restore(c);
-    pod->kubelet->starting++;
-    rc = fence_admit_container(pod, object, &err) ?: migrator_start_container(c, &err);
-    pod->kubelet->starting--;
+    return true;
+}
+
+void pod_container_started(struct kubelet_container *c, const json_t *object)
+{
+    const json_t *spec = pod_container_spec(object, c);
     container_set_wait(c, NULL, NULL);
     c->start_failures = 0;
     c->retry_us = 0;
     c->backoff_reported = false;
-    if (rc)
-        container_event(c, object, EVENT_WARNING, "Failed", "Error: %s", err.message);
-    else
-        container_event(c, object, EVENT_NORMAL, "Started", "Container started");
-    host_logs_link(pod, c->name, &c->now);
-    instance_refresh(c);
-    if (rc && c->now.state == POD_STATE_CREATED) {
-        pthread_mutex_lock(&pod->lock);
-        c->now.state = POD_STATE_EXITED; /* as good as ended: the restart policy decides */
-        c->now.exit_code = 128;
-        c->now.started_us = c->now.finished_us = clock_wall_us();
-        pthread_mutex_unlock(&pod->lock);
-        c->now.reason = mem_strdup("StartError");
-        instance_set_message(&c->now, err.message, strlen(err.message));
-    }
-    if (migrator_restores(pod) || hibernate_finish_restore(c, object))
+    host_logs_link(c->pod, c->name, &c->now);
+    if (migrator_restores(c->pod) || hibernate_finish_restore(c, object) || c->now.state != POD_STATE_RUNNING)
         return;
-    if (!rc && !attempt && c->kind == POD_CONTAINER_APP)
-        kubelet_metrics_container_started(pod);
-    if (c->now.state == POD_STATE_RUNNING)
-        probe_container_started(c, spec);
-    if (rc == 0)
-        after_start(c, object, spec);
+    if (json_at(spec, "lifecycle", "postStart"))
+        hook_begin_post_start(c);
+    else
+        probe_container_resumed(c, spec, (struct probe_history){0});
 }
 
-bool pod_finish_start(struct kubelet_container *c, const json_t *object)
+/* An instance that stays created, as when the runtime was away or is still busy with an earlier request, has
+ * not run. So it is started again, whatever the restart policy says. */
+static void start_instance(struct kubelet_container *c, const json_t *object)
 {
-    const json_t *spec = pod_container_spec(object, c);
+    struct kubelet_pod *pod = c->pod;
     struct err err;
-    if (!c->pod->fence.held && (!c->pod->ips || !pod_ask_guard(c->pod, object, &err)))
-        migrator_start_container(c, &err); /* refused while the earlier start goes on */
-    host_logs_link(c->pod, c->name, &c->now);
+    hibernate_order_restore(c);
+    pod->kubelet->starting++;
+    int rc = fence_admit_container(pod, object, &err) ?: migrator_start_container(c, &err);
+    pod->kubelet->starting--;
+    if (!rc)
+        container_event(c, object, EVENT_NORMAL, "Started", "Container started");
+    if (!rc && !c->now.attempt && c->kind == POD_CONTAINER_APP && !migrator_restores(pod))
+        kubelet_metrics_container_started(pod);
     instance_refresh(c);
-    if (!hibernate_finish_restore(c, object) && c->now.state == POD_STATE_RUNNING) {
-        probe_container_started(c, spec);
-        after_start(c, object, spec);
-    }
-    return c->now.state != POD_STATE_CREATED;
+    if (rc && c->now.state == POD_STATE_CREATED)
+        note_start_failure(c, object, "RunContainerError", &err);
+    else if (rc && c->now.state == POD_STATE_EXITED)
+        container_event(c, object, EVENT_WARNING, "Failed", "Error: %s", err.message);
+    if (c->now.state != POD_STATE_CREATED)
+        pod_container_started(c, object);
+}
+
+void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct kubelet_container *c)
+{
+    struct err err;
+    bool is_created = c->now.state == POD_STATE_CREATED && !c->now.former && !container_is_superseded(c);
+    if (is_created && pod_ask_guard(pod, object, &err))
+        note_start_failure(c, object, "RunContainerError", &err);
+    else if (is_created || create_instance(c, object))
+        start_instance(c, object);
 }

@@ -54,6 +54,7 @@ static bool will_restart(const struct kubelet_container *c, const struct pod_sta
     struct pod_plan_container plan = {.kind = c->kind,
                                       .state = c->now.state,
                                       .exit_code = c->now.exit_code,
+                                      .interrupted = c->now.interrupted,
                                       .superseded = container_is_superseded(c)};
     if (!c->now.slept)
         restart_policy_own(&plan, pod_container_spec(context->object, c));
@@ -82,18 +83,31 @@ static json_t *waiting_state(const struct kubelet_container *c, bool pod_has_ini
     return json_pack("{s:o}", "waiting", state);
 }
 
-/* Of a container that was never made, in a pod that its node has ended. The exit code is Kubernetes'. */
+/* As in Kubernetes, a container is not shown as running before its postStart hook has ended. */
+static bool is_shown_running(const struct kubelet_container *c)
+{
+    return c->now.state == POD_STATE_RUNNING && !c->in_post_start;
+}
+
+static bool has_ended(const struct kubelet_pod *pod, const struct pod_status_context *context)
+{
+    return context->over && !pod_any_running(pod);
+}
+
+/* Of a container that was never started, in a pod that has ended. The exit code is Kubernetes'. */
 static json_t *never_made_state(const struct kubelet_pod *pod)
 {
     return json_pack("{s:{s:i, s:s, s:s, s:n, s:n}}", "terminated", "exitCode", 137, "reason",
-                     pod->end_reason, "message", "The pod ended before the container was started",
+                     pod->end_reason ?: INSTANCE_LOST_REASON, "message",
+                     pod->end_reason ? "The pod ended before the container was started"
+                                     : INSTANCE_LOST_MESSAGE,
                      "startedAt", "finishedAt");
 }
 
 static json_t *current_state(const struct kubelet_container *c, const struct pod_status_context *context,
                              bool pod_has_init)
 {
-    if (c->now.state == POD_STATE_RUNNING) {
+    if (is_shown_running(c)) {
         json_t *state = json_object();
         set_time(state, "startedAt", c->now.started_us);
         return json_pack("{s:o}", "running", state);
@@ -102,7 +116,8 @@ static json_t *current_state(const struct kubelet_container *c, const struct pod
     bool waits = c->wait_reason || c->crashes > 0;
     if (c->now.state == POD_STATE_EXITED && !(waits && will_restart(c, context)))
         return terminated_state(&c->now);
-    if (c->pod->end_reason && c->now.state != POD_STATE_EXITED)
+    bool is_unstarted = c->now.state == POD_STATE_NONE || c->now.state == POD_STATE_CREATED;
+    if (is_unstarted && (c->pod->end_reason || (context->deleting && has_ended(c->pod, context))))
         return never_made_state(c->pod);
     return waiting_state(c, pod_has_init);
 }
@@ -112,7 +127,7 @@ static bool container_ready(const struct kubelet_container *c)
     if (c->kind == POD_CONTAINER_EPHEMERAL)
         return false; /* it does not count */
     if (c->kind == POD_CONTAINER_INIT)
-        return c->now.state == POD_STATE_EXITED && c->now.exit_code == 0;
+        return c->now.state == POD_STATE_EXITED && c->now.exit_code == 0 && !c->now.interrupted;
     return c->now.state == POD_STATE_RUNNING && c->started && c->ready;
 }
 
@@ -198,7 +213,7 @@ static const char *pod_phase(const struct kubelet_pod *pod, const struct pod_sta
         if (c->kind != POD_CONTAINER_APP)
             continue;
         apps++;
-        fresh += c->now.state == POD_STATE_NONE || c->now.state == POD_STATE_CREATED;
+        fresh += c->now.state != POD_STATE_EXITED && !is_shown_running(c) && !c->last.id;
         stopped += stopped_for_good(c, context);
         failed += bad && stopped_for_good(c, context);
     }
@@ -206,6 +221,8 @@ static const char *pod_phase(const struct kubelet_pod *pod, const struct pod_sta
         return "Failed";
     if (apps > 0 && stopped == apps)
         return failed ? "Failed" : "Succeeded";
+    if (has_ended(pod, context))
+        return "Failed";
     return fresh > 0 ? "Pending" : "Running";
 }
 
@@ -423,21 +440,17 @@ static bool any_container_made(const struct kubelet_pod *pod)
 static void add_containers(json_t *status, const struct kubelet_pod *pod,
                            const struct pod_status_context *context)
 {
-    static const char *const lists[] = {"initContainerStatuses", "containerStatuses",
-                                        "ephemeralContainerStatuses"};
     if (pod->end_reason && !any_container_made(pod)) {
-        for (size_t i = 0; i < sizeof(lists) / sizeof(*lists); i++)
-            if (json_at(context->object, "status", lists[i]))
-                json_object_set_new(status, lists[i], json_null());
+        for (size_t i = 0; i < pod->container_count; i++)
+            if (json_at(context->object, "status", pod_status_list(pod->containers[i]->kind)))
+                json_object_set_new(status, pod_status_list(pod->containers[i]->kind), json_null());
         return;
     }
     bool has_init = pod->container_count > 0 && pod->containers[0]->kind != POD_CONTAINER_APP;
     for (size_t i = 0; i < pod->container_count; i++) {
         const struct kubelet_container *c = pod->containers[i];
-        const char *list = lists[c->kind == POD_CONTAINER_APP         ? 1
-                                 : c->kind == POD_CONTAINER_EPHEMERAL ? 2
-                                                                      : 0];
-        json_array_append_new(json_array_ensure(status, list), container_status(c, context, has_init));
+        json_array_append_new(json_array_ensure(status, pod_status_list(c->kind)),
+                              container_status(c, context, has_init));
     }
 }
 

@@ -76,9 +76,26 @@ static json_t *status_now(const struct turn *turn, const struct pod_plan *plan)
     return status;
 }
 
+/* A strategic merge would keep the earlier addresses. Only the conditions are merged: others have some, too.
+ */
+static json_t *replacing_lists(json_t *status)
+{
+    static const char *const lists[] = {"podIPs", "hostIPs"};
+    json_t *copy = json_copy(status);
+    for (size_t i = 0; i < sizeof(lists) / sizeof(*lists); i++) {
+        json_t *list = json_copy(json_at(status, lists[i]));
+        if (!list)
+            continue;
+        json_array_append_new(list, json_pack("{ss}", "$patch", "replace"));
+        json_object_set_new(copy, lists[i], list);
+    }
+    return copy;
+}
+
 static int patch_status(const struct kubelet_pod *pod, json_t *status, json_t **answer, struct err *err)
 {
-    json_auto_t *patch = json_pack("{s:{s:s}, s:O}", "metadata", "uid", pod->uid, "status", status);
+    json_auto_t *patch =
+        json_pack("{s:{s:s}, s:o}", "metadata", "uid", pod->uid, "status", replacing_lists(status));
     return client_patch(pod->kubelet->client, &kube_pods, "status", pod->namespace, pod->name,
                         CLIENT_PATCH_STRATEGIC, patch, answer, err);
 }

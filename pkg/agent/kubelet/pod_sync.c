@@ -1,13 +1,11 @@
 /*
- * The pod sync loop. One sync (a turn) refreshes the known state, asks pod_plan, reports the status to the
+ * The pod sync loop. One sync (a turn) lists the pod in the runtime, asks pod_plan, reports the status to the
  * API and acts, and repeats this until there is nothing to do but wait.
  */
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/wakeups.h"
 #include "client/kube.h"
-#include "helpers/certificates.h"
 #include "client/partition.h"
 #include "codec/json.h"
 #include "kubelet/container/pod_config.h"
@@ -20,6 +18,7 @@
 #include "kubelet/partition/pod_commit.h"
 #include "kubelet/partition/pod_suspicion.h"
 #include "kubelet/partition/suspicion_plan.h"
+#include "kubelet/pod_records.h"
 #include "kubelet/pod_sync_internal.h"
 #include "kubelet/restart_policy.h"
 #include "kubelet/sleep/hibernate.h"
@@ -27,8 +26,6 @@
 #include "kubelet/static_pod_plan.h"
 #include "quarantine/quarantine.h"
 #include "volume/drivers/nfs_volume.h"
-#include "volume/volume.h"
-#include "volume/volume_records.h"
 #include "kubelet/metrics/metrics.h"
 
 #include <stddef.h>
@@ -55,6 +52,13 @@ const char *pod_container_list(enum pod_container_kind kind)
                                              : "initContainers";
 }
 
+const char *pod_status_list(enum pod_container_kind kind)
+{
+    return kind == POD_CONTAINER_APP         ? "containerStatuses"
+           : kind == POD_CONTAINER_EPHEMERAL ? "ephemeralContainerStatuses"
+                                             : "initContainerStatuses";
+}
+
 const json_t *pod_container_spec(const json_t *object, const struct kubelet_container *c)
 {
     return json_array_get(json_at(object, "spec", pod_container_list(c->kind)), c->index);
@@ -77,6 +81,7 @@ static void add_container(struct kubelet_pod *pod, const json_t *spec, enum pod_
     c->index = index;
     c->name = mem_strdup(json_str_or_empty(spec, "name"));
     task_init(&c->kill_task, pod_kill_task, NULL);
+    task_init(&c->post_start_task, hook_post_start_task, NULL);
     for (int k = 0; k < PROBE_KINDS; k++) {
         c->probes[k].container = c;
         c->probes[k].kind = (enum probe_kind)k;
@@ -127,143 +132,43 @@ bool pod_any_running(const struct kubelet_pod *pod)
     return false;
 }
 
-static void set_dirty(struct kubelet_pod *pod, bool *dirty)
+void pod_cancel_hooks(struct kubelet_pod *pod)
 {
-    pthread_mutex_lock(&pod->lock);
-    *dirty = true;
-    pthread_mutex_unlock(&pod->lock);
+    for (size_t i = 0; i < pod->container_count; i++)
+        pod->containers[i]->cancelled = true;
 }
 
-/* The first turn with an object: its containers, and what of them runs already. */
-static void first_turn(struct turn *turn)
+/* What cannot change while the pod is on this node is read once. */
+static void read_constants(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
     const char *start = json_str(turn->object, "status", "startTime");
     pod->start_us = start ? kube_time(start) : clock_wall_us();
-    pod_containers_add(pod, turn->object);
-    kubelet_adopt_states(pod, turn->object);
     pod_resize_begin(pod, turn->object);
     /* A removed pod is only presumed to have failed. */
     pod->ended = kube_pod_terminal(turn->object) && !pod_evicted_as_unreachable(turn->object);
     pod->told = pod->ended && !pod_any_running(pod);
+    pod_read_end(pod);
     pod->unmet = kubelet_unmet(pod->kubelet, turn->object);
-    if (pod->sandbox == POD_SANDBOX_READY)
-        set_dirty(pod, &pod->sandbox_dirty); /* for its addresses */
-    else if (!pod->sandbox_id && pod->unmet && !pod->ended && !kube_deleting(turn->object))
+    if (!pod->sandbox_id && pod->unmet && !pod->ended && !kube_deleting(turn->object))
         tell_unmet(turn);
 }
 
-static bool uses_configs(const json_t *object)
-{
-    size_t i;
-    json_t *volume;
-    json_array_foreach(json_at(object, "spec", "volumes"), i, volume)
-    {
-        if (json_object_get(volume, "configMap") || json_object_get(volume, "secret") ||
-            json_object_get(volume, "projected"))
-            return true;
-    }
-    return false;
-}
-
-/* The pauses begin anew when a driver or an attachment has come: its first failure is news, and often passes.
- * To wait for an attachment or a signer is usual: it is a failure only when it
- * takes minutes. */
-static void volume_failed(struct turn *turn, const char *name, bool waiting, const struct err *err)
+/* A runtime that hangs delays a sync only once. Without its answer, only a new pod has a known state. */
+static void observe(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
-    unsigned wakes = pod->kubelet->wakes;
-    if (pod->volume_wakes != wakes)
-        pod->volume_failures = 0;
-    pod->volume_wakes = wakes;
-    int64_t left_us = pod->volume_failures ? pod->volume_retry_us - clock_mono_us() : 0;
-    if (left_us > 0) {
-        turn_wake(turn, clock_wall_us() + left_us);
+    int64_t again_us;
+    if (turn->is_stale)
         return;
-    }
-    int failures = ++pod->volume_failures;
-    int first_told = waiting ? 11 : 3;
-    if (failures == first_told || (failures > first_told && failures % 8 == 0))
-        event_record(pod->kubelet->events, turn->object, EVENT_WARNING, "FailedMount",
-                     "MountVolume.SetUp failed for volume \"%s\" : %s", name, err->message);
-    int64_t retry_us = retry_time_us(failures, SECOND / 10, 120 * SECOND);
-    pod->volume_retry_us = clock_mono_us() + (retry_us - clock_wall_us());
-    turn_wake(turn, retry_us);
-}
-
-/* Makes the volumes or refreshes them; false: not possible now. */
-static bool prepare_volumes(struct turn *turn)
-{
-    struct kubelet_pod *pod = turn->pod;
-    struct kubelet *k = pod->kubelet;
-    struct err err;
-    const char *failed = "";
-    bool waiting = false;
-    char *dir mem_auto = kubelet_pod_dir(pod);
-    json_auto_t *granted = pod_resize_granted(pod, turn->object);
-    struct fields_context fields = pod_fields(pod, granted);
-    struct volume_context context = {.client = k->client,
-                                     .fields = &fields,
-                                     .pod_dir = dir,
-                                     .node = k->node_name,
-                                     .follow = migrator_volumes_to_follow(pod),
-                                     .first = !pod->volumes_ready,
-                                     .records = k->volume_records,
-                                     .csi = k->csi,
-                                     .selinux_label = k->selinux_label,
-                                     .cancel_fd = wakeups_stop_fd(k->wakeups),
-                                     .now_us = clock_wall_us(),
-                                     .due_us = &pod->volumes_due_us,
-                                     .waiting = &waiting,
-                                     .events = k->events};
-    if (uses_configs(turn->object))
-        kubelet_watch_configs(k);
-    if (pod_has_projection(turn->object, "clusterTrustBundle", NULL))
-        kubelet_watch_trust_bundles(k);
-    if (volume_setup_all(&context, &failed, &err) == 0) {
-        pod->volumes_ready = !json_array_size(context.follow);
-        pod->volume_failures = 0;
-        return true;
-    }
-    if (migrator_volumes_expected(pod)) {
-        turn_wake(turn, clock_wall_us() + SECOND / 4);
-        return false;
-    }
-    volume_failed(turn, failed, waiting, &err);
-    return false;
-}
-
-static void refresh(struct turn *turn)
-{
-    struct kubelet_pod *pod = turn->pod;
-    pthread_mutex_lock(&pod->lock);
-    bool sandbox = pod->sandbox_dirty, volumes = pod->volumes_dirty;
-    pod->sandbox_dirty = pod->volumes_dirty = false;
-    pthread_mutex_unlock(&pod->lock);
-    if (sandbox && pod->sandbox_id && pod_sandbox_refresh(pod)) {
-        set_dirty(pod, &pod->sandbox_dirty);
-        turn_wake(turn, clock_wall_us() + SECOND);
-    }
-    for (size_t i = 0; i < pod->container_count; i++) {
-        struct kubelet_container *c = pod->containers[i];
-        pthread_mutex_lock(&pod->lock);
-        bool dirty = c->dirty;
-        c->dirty = false;
-        pthread_mutex_unlock(&pod->lock);
-        int again_ms = dirty && c->now.id && c->now.state != POD_STATE_EXITED ? instance_refresh(c) : 0;
-        if (c->now.state == POD_STATE_CREATED && !pod_finish_start(c, turn->object))
-            again_ms = 1000;
-        if (again_ms) {
-            set_dirty(pod, &c->dirty);
-            turn_wake(turn, clock_wall_us() + again_ms * INT64_C(1000));
-        }
-    }
-    bool due = pod->volumes_due_us && clock_wall_us() >= pod->volumes_due_us;
-    /* A volume that has failed has not said when it is due. */
-    bool failed = pod->volume_failures && !kube_deleting(turn->object);
-    if (pod->sandbox == POD_SANDBOX_READY && turn->object && !turn->gone &&
-        (volumes || due || failed || !pod->volumes_ready))
-        prepare_volumes(turn);
+    turn->is_stale = pod_observe(pod, turn->object, &again_us) != 0;
+    turn_wake(turn, again_us);
+    bool is_new = !pod->has_unread_containers && !json_at(turn->object, "status", "startTime");
+    if (pod->observed || (turn->is_stale && !is_new))
+        return;
+    pod->observed = true;
+    pod->has_unread_containers = false;
+    read_constants(turn);
 }
 
 bool pod_container_changed(const struct kubelet_container *c, const json_t *object)
@@ -292,16 +197,21 @@ static void count_restarts(struct kubelet_pod *pod, const json_t *object)
 
 static void view_container(struct pod_plan_container *out, struct kubelet_container *c, const json_t *object)
 {
-    *out = (struct pod_plan_container){.kind = c->kind,
-                                       .state = c->now.state,
-                                       .exit_code = c->now.exit_code,
-                                       .started_us = c->now.started_us,
-                                       .finished_us = c->now.finished_us,
-                                       .crashes = c->crashes,
-                                       .changed = pod_container_changed(c, object),
-                                       .former = c->now.former,
-                                       .superseded = container_is_superseded(c),
-                                       .retry_us = pod_image_may_have_come(c) ? 0 : c->retry_us};
+    *out = (struct pod_plan_container){
+        .kind = c->kind,
+        .state = c->now.state,
+        .exit_code = c->now.exit_code,
+        .started_us = c->now.started_us,
+        .finished_us = c->now.finished_us,
+        .crashes = c->crashes,
+        .changed = pod_container_changed(c, object),
+        .former = c->now.former,
+        .superseded = container_is_superseded(c),
+        .interrupted = c->now.interrupted,
+        .has_post_start = json_at(pod_container_spec(object, c), "lifecycle", "postStart") != NULL,
+        .in_post_start = c->in_post_start,
+        .hook_failed = c->hook_failed,
+        .retry_us = pod_image_may_have_come(c) ? 0 : c->retry_us};
     if (!c->now.slept) /* after a sleep the pod's policy applies, which is Always */
         restart_policy_own(out, pod_container_spec(object, c));
     pthread_mutex_lock(&c->pod->lock);
@@ -314,8 +224,7 @@ static void view_container(struct pod_plan_container *out, struct kubelet_contai
 static void end_pod(struct turn *turn, const char *type, const char *reason, const char *message)
 {
     struct kubelet_pod *pod = turn->pod;
-    pod->end_reason = mem_strdup(reason);
-    pod->end_message = mem_strdup(message);
+    pod_record_end(pod, reason, message);
     event_record(pod->kubelet->events, turn->object, type, reason, "%s", message);
 }
 
@@ -333,10 +242,8 @@ static bool take_orders(struct turn *turn)
         pod->evicted_grace_s = pod->eviction_grace_s;
     bool clear = pod->clear;
     pthread_mutex_unlock(&pod->lock);
-    if (evicted) {
-        pod->ended = pod->evicted = true;
-        end_pod(turn, EVENT_WARNING, "Evicted", eviction);
-    }
+    if (evicted)
+        end_pod(turn, EVENT_WARNING, POD_REASON_EVICTED, eviction);
     return clear;
 }
 
@@ -348,11 +255,9 @@ static bool take_halt(struct turn *turn)
     if (!shutdown_deadline_us(pod->kubelet, turn->object))
         return false;
     if (!pod->ended && !turn_deleting(turn) && pod_any_running(pod) &&
-        restart_policy_of(turn->object) != POD_RESTART_ALWAYS) {
-        pod->ended = true;
+        restart_policy_of(turn->object) != POD_RESTART_ALWAYS)
         end_pod(turn, EVENT_WARNING, "Terminated",
                 "Pod was terminated in response to imminent node shutdown.");
-    }
     pthread_mutex_lock(&pod->lock);
     for (size_t i = 0; i < pod->container_count; i++)
         pod->containers[i]->ready = false;
@@ -379,6 +284,7 @@ static void decide(struct turn *turn, struct pod_plan *plan)
                                  .halting = halting,
                                  .deadline_us = deadline_s > 0 ? pod->start_us + deadline_s * SECOND : 0,
                                  .sandbox = pod->sandbox,
+                                 .has_surplus_sandbox = pod->surplus_sandbox != NULL,
                                  .sandbox_retry_us = pod->sandbox_retry_us,
                                  .removed = pod->removed,
                                  .containers = containers,
@@ -416,7 +322,7 @@ static void report_waiting(struct turn *turn, const struct pod_plan *plan)
             container_event(c, turn->object, EVENT_NORMAL, "BackOff", "Back-off pulling image \"%s\"", image);
             container_event(c, turn->object, EVENT_WARNING, "Failed", "Error: ImagePullBackOff");
         }
-        bool initialized = c->kind == POD_CONTAINER_INIT && c->now.exit_code == 0;
+        bool initialized = c->kind == POD_CONTAINER_INIT && c->now.exit_code == 0 && !c->now.interrupted;
         if (!plan->over && c->now.state == POD_STATE_EXITED && c->crashes > 0 && !c->backoff_reported &&
             now < c->now.finished_us + pod_backoff_us(c->crashes) && !initialized) {
             c->backoff_reported = true;
@@ -441,6 +347,16 @@ static int64_t kill_grace(const struct turn *turn)
     return halt_us && left < grace ? left : grace;
 }
 
+/* Only where it decides about a restart, since the record costs a sync of the disk. */
+static void record_interruption(const struct turn *turn, struct kubelet_container *c)
+{
+    struct pod_plan_container view = {.kind = c->kind};
+    restart_policy_own(&view, pod_container_spec(turn->object, c));
+    enum pod_restart restart = view.own_restart ? view.restart : restart_policy_of(turn->object);
+    if (restart == POD_RESTART_ON_FAILURE && !turn->pod->ended && !turn->gone)
+        pod_record_interruption(c);
+}
+
 static void kill_container(struct turn *turn, const struct pod_action *action)
 {
     struct kubelet_container *c = turn->pod->containers[action->index];
@@ -454,6 +370,8 @@ static void kill_container(struct turn *turn, const struct pod_action *action)
                             "terminationGracePeriodSeconds");
         snprintf(message, sizeof(message), "%s %s failed %s probe, will be restarted", init, c->name,
                  kind == PROBE_LIVENESS ? "liveness" : "startup");
+    } else if (action->reason == POD_KILL_HOOK_FAILED) {
+        snprintf(message, sizeof(message), "FailedPostStartHook");
     } else if (action->reason == POD_KILL_CHANGED && c->now.outgrown) {
         snprintf(message, sizeof(message), "Container %s resize requires restart", c->name);
     } else if (action->reason == POD_KILL_CHANGED) {
@@ -464,6 +382,7 @@ static void kill_container(struct turn *turn, const struct pod_action *action)
     } else {
         snprintf(message, sizeof(message), "Stopping container %s", c->name);
     }
+    record_interruption(turn, c);
     pod_kill_container(turn->pod, turn->object, c, grace, message);
 }
 
@@ -498,18 +417,31 @@ static bool create_sandbox(struct turn *turn)
     return false;
 }
 
+static bool stop_sandbox(struct turn *turn, const char *id)
+{
+    struct kubelet_pod *pod = turn->pod;
+    struct err err;
+    if (!pod_stop_sandbox(pod->kubelet, id, &err) || err.code == ERR_NOT_FOUND)
+        return true;
+    log_warn("kubelet", "stop sandbox of %s/%s: %s", pod->namespace, pod->name, err.message);
+    turn_wake(turn, clock_wall_us() + 2 * SECOND);
+    return false;
+}
+
 /* Carries one action out; false: the turn ends here. */
 static bool act(struct turn *turn, const struct pod_action *action)
 {
     struct kubelet_pod *pod = turn->pod;
-    struct kubelet *k = pod->kubelet;
-    struct err err;
+    if (turn->is_stale && action->type != POD_ACTION_KILL)
+        return false;
     switch (action->type) {
     case POD_ACTION_CREATE_SANDBOX:
-        return !pod->unmet && is_done(turn, pod_commit_wait(pod, turn->object)) && prepare_volumes(turn) &&
-               is_done(turn, dra_prepare(pod, turn->object)) && create_sandbox(turn);
+        pod->removed = false; /* a merge has dropped its deletion */
+        return !pod->unmet && is_done(turn, pod_commit_wait(pod, turn->object)) &&
+               turn_prepare_volumes(turn) && is_done(turn, dra_prepare(pod, turn->object)) &&
+               create_sandbox(turn);
     case POD_ACTION_START:
-        if (!pod->volumes_ready && !prepare_volumes(turn))
+        if (!pod->volumes_ready && !turn_prepare_volumes(turn))
             return false;
         start_container(turn, pod->containers[action->index]);
         return true;
@@ -517,13 +449,9 @@ static bool act(struct turn *turn, const struct pod_action *action)
         kill_container(turn, action);
         return true;
     case POD_ACTION_STOP_SANDBOX:
-        if (pod_stop_sandbox(k, pod->sandbox_id, &err) && err.code != ERR_NOT_FOUND) {
-            log_warn("kubelet", "stop sandbox of %s/%s: %s", pod->namespace, pod->name, err.message);
-            turn_wake(turn, clock_wall_us() + 2 * SECOND);
-            return false;
-        }
-        pod->sandbox = POD_SANDBOX_NOT_READY;
-        return true;
+        return stop_sandbox(turn, pod->sandbox_id);
+    case POD_ACTION_STOP_SURPLUS_SANDBOX:
+        return stop_sandbox(turn, pod->surplus_sandbox);
     case POD_ACTION_REMOVE:
         pod->removed = pod_remove_all(pod, turn->object) == 0;
         if (!pod->removed)
@@ -610,25 +538,6 @@ static bool grant_resize(struct turn *turn, const struct pod_plan *plan)
     return granted;
 }
 
-/* A pod that has ended stays for its logs. Its volumes may be needed on another node. */
-static void release_volumes(struct turn *turn)
-{
-    struct kubelet_pod *pod = turn->pod;
-    struct err err;
-    bool halting = shutdown_deadline_us(pod->kubelet, turn->object) != 0;
-    if (!(pod->ended || halting) || pod->sandbox == POD_SANDBOX_READY || pod_any_running(pod))
-        return;
-    char *dir mem_auto = kubelet_pod_dir(pod);
-    if (pod->ended)
-        nfs_volume_note_stopped(dir);
-    if (!volume_records_release(pod->kubelet->volume_records, pod->kubelet->csi, pod->uid, dir, &err)) {
-        pod->halted = halting;
-        return;
-    }
-    log_warn("kubelet", "volumes of %s/%s: %s", pod->namespace, pod->name, err.message);
-    turn_wake(turn, retry_time_us(++pod->volume_failures, SECOND, 120 * SECOND));
-}
-
 static void release_devices(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
@@ -708,7 +617,9 @@ static void run_rounds(struct turn *turn)
     else
         return;
     for (int round = 0; round < ROUNDS_MAX && !pod->kubelet->stopping; round++) {
-        refresh(turn);
+        if (round > 0)
+            observe(turn);
+        turn_refresh_volumes(turn);
         turn_wake(turn, pod_resize_apply(pod, turn->object));
         decide(turn, &plan);
         note_stopping(turn);
@@ -774,15 +685,19 @@ static void look_for_vanished(struct kubelet_pod *pod, int64_t due_us, int64_t *
 /* A pod that only the runtime knows: its object was deleted while no kubelet watched. */
 static int64_t remove_orphan(struct kubelet_pod *pod)
 {
-    if (pod->is_foreign)
-        log_info("kubelet", "leaving pod %s/%s alone, because this node has not created it", pod->namespace,
-                 pod->name);
-    else if (pod_remove_all(pod, NULL))
+    if (pod_remove_all(pod, NULL))
         return clock_mono_us() + SECOND;
-    else
-        log_info("kubelet", "removed pod %s/%s, which is no longer in the API", pod->namespace, pod->name);
+    log_info("kubelet", "removed pod %s/%s, which is no longer in the API", pod->namespace, pod->name);
     kubelet_pod_unlink(pod->kubelet, pod);
     return POOL_RELEASE;
+}
+
+/* Only a pod with a ready sandbox is restored, and makes its namesakes wait. */
+static int64_t await_object(struct kubelet_pod *pod, int64_t look_us)
+{
+    int64_t again_us;
+    pod_observe(pod, NULL, &again_us);
+    return look_us ?: POOL_NEVER;
 }
 
 /* Pods of one template are a family. One that is being deleted does not wait for the others. */
@@ -820,7 +735,7 @@ int64_t pod_sync(struct task *task)
     turn.gone = pod->gone;
     pthread_mutex_unlock(&pod->lock);
     if (!turn.object)
-        return turn.gone ? remove_orphan(pod) : look_us ? look_us : POOL_NEVER;
+        return turn.gone ? remove_orphan(pod) : await_object(pod, look_us);
     if (awaits_merge(&turn)) {
         json_decref(turn.object);
         return clock_mono_us() + GATE_POLL_US;
@@ -834,16 +749,18 @@ int64_t pod_sync(struct task *task)
         turn_wake(&turn, clock_wall_us() + look_us - clock_mono_us());
     int64_t began_us = clock_mono_us();
     const char *operation = turn_deleting(&turn) ? "kill" : pod->containers ? "sync" : "create";
-    if (!pod->containers)
-        first_turn(&turn);
-    else
-        pod_containers_add(pod, turn.object);
+    pod_containers_add(pod, turn.object);
+    observe(&turn);
+    if (!pod->observed) {
+        json_decref(turn.object);
+        return clock_mono_us() + POD_OBSERVE_RETRY_US;
+    }
     suspicion_resolve(&turn);
     enum move_verdict verdict = migrator_advance(pod, turn.object, turn_deleting(&turn), &turn.wake_us);
     if (verdict == MOVE_RUN && hibernate_recover(&turn)) {
         run_rounds(&turn);
         hibernate_save(&turn);
-        release_volumes(&turn);
+        turn_release_volumes(&turn);
         migrator_notice(pod, turn.object, &turn.wake_us);
     }
     kubelet_metrics_pod_synced(operation, began_us);
@@ -865,9 +782,11 @@ int64_t pod_sync(struct task *task)
 void pod_release(struct task *task)
 {
     struct kubelet_pod *pod = (struct kubelet_pod *)((char *)task - offsetof(struct kubelet_pod, task));
+    pod_cancel_hooks(pod);
     for (size_t i = 0; i < pod->container_count; i++) {
         struct kubelet_container *c = pod->containers[i];
         pool_cancel(pod->kubelet->pool, &c->kill_task);
+        pool_cancel(pod->kubelet->pool, &c->post_start_task);
         for (int k = 0; k < PROBE_KINDS; k++)
             pool_cancel(pod->kubelet->pool, &c->probes[k].task);
         instance_clear(&c->now);
@@ -877,17 +796,15 @@ void pod_release(struct task *task)
         free(c->pull_failed);
         free(c->wait_reason);
         free(c->wait_message);
+        free(c->post_start_error);
         free(c->kill_id);
         free(c->kill_message);
         free(c);
     }
-    for (size_t i = 0; i < pod->adopted_count; i++) {
-        free(pod->adopted[i].name);
-        instance_clear(&pod->adopted[i].instance);
-    }
     migrator_release(pod);
     json_decref(pod->sleep.ports);
-    free(pod->adopted);
+    json_decref(pod->exits);
+    free(pod->surplus_sandbox);
     pod_resize_clear(&pod->resize);
     free(pod->containers);
     free(pod->sandbox_id);

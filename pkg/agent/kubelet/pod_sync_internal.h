@@ -10,6 +10,7 @@ struct turn {
     struct kubelet_pod *pod;
     json_t *object; /* a reference of its own; a write puts its answer here */
     bool gone;
+    bool is_stale;   /* the runtime has not answered, so the pod has its last known state */
     bool held;       /* the API has the pod evicted, or not at all: see pod_suspicion.h */
     int64_t wake_us; /* wall clock */
 };
@@ -36,6 +37,11 @@ static inline bool kubelet_pod_has_vanished(struct kubelet_pod *pod)
     pthread_mutex_unlock(&pod->lock);
     return vanished;
 }
+
+/* pod_volumes.c */
+bool turn_prepare_volumes(struct turn *turn); /* makes or refreshes them; false: not possible now */
+void turn_refresh_volumes(struct turn *turn); /* the same, if a pod with a sandbox needs it */
+void turn_release_volumes(struct turn *turn);
 
 /* Writes the status if it says something new. Returns whether the API has it now. */
 bool turn_tell(struct turn *turn, const struct pod_plan *plan);

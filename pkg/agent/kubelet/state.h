@@ -32,7 +32,6 @@
 
 #define LABEL_POD_NAME "io.kubernetes.pod.name"
 #define LABEL_POD_NAMESPACE "io.kubernetes.pod.namespace"
-#define LABEL_POD_UID "io.kubernetes.pod.uid"
 #define LABEL_CONTAINER_NAME "io.kubernetes.container.name"
 #define LABEL_DATA_DIR "io.katena.data-dir" /* of the node that has created a sandbox */
 #define ANNOTATION_HASH "io.kubernetes.container.hash"
@@ -66,6 +65,7 @@ struct kubelet_instance {
     bool former;       /* it ran in a sandbox that another one has replaced */
     bool outgrown;     /* it has to start again to get those that are granted */
     bool slept;        /* it was ended because its pod fell asleep */
+    bool interrupted;  /* the kubelet has begun to stop it; see pod_records.h */
 };
 
 enum probe_kind { PROBE_STARTUP, PROBE_LIVENESS, PROBE_READINESS, PROBE_KINDS };
@@ -91,6 +91,8 @@ struct probe_history {
     bool started, ready;
 };
 
+enum post_start { POST_START_NONE, POST_START_RUNNING, POST_START_SUCCEEDED, POST_START_FAILED };
+
 struct kubelet_container {
     struct kubelet_pod *pod;
     char *name;
@@ -111,12 +113,17 @@ struct kubelet_container {
     int start_failures;     /* in a row */
     int64_t retry_us;
     bool backoff_reported;
-    size_t env_bytes; /* pod_env_size of the instance that was created last */
+    size_t env_bytes;      /* pod_env_size of the instance that was created last */
+    bool in_post_start;    /* the result of that hook has not been collected yet */
+    bool hook_failed;      /* so the instance has to be stopped */
+    atomic_bool cancelled; /* its hooks and probes end: the instance has exited, or the kubelet stops */
     /* under pod->lock: */
-    bool dirty;        /* ask the runtime for its state */
-    int refresh_tries; /* which query of the status after an exit event is next; 0: none */
+    enum post_start post_start;
+    char *post_start_error;
+    struct task post_start_task;
     bool started, ready, unhealthy;
     bool killing;
+    bool killed;        /* kill_task is done, and the next listing shows that */
     char *kill_id;      /* what kill_task stops */
     char *kill_message; /* for the event */
     int64_t kill_grace_s;
@@ -169,14 +176,19 @@ struct kubelet_pod {
     char *eviction;           /* why the pod has to go; NULL: it may stay */
     int64_t eviction_grace_s; /* the most that it gets then; 0: a second */
     bool clear;               /* nothing of the ended pod is to stay on the disk */
-    bool sandbox_dirty;
+    json_t *exits; /* by the ID in an exit event: how many listings have not shown it yet; may be NULL */
+    _Atomic uint64_t checksum;         /* of the last listing */
+    atomic_bool has_unread_containers; /* the runtime has some, and the pod has not been synced yet */
     /* task: */
+    bool observed;                         /* its containers have been listed once */
     struct kubelet_container **containers; /* ephemeral ones are added while the pod runs */
     size_t container_count;
     char *sandbox_id;
     _Atomic(enum pod_sandbox_state) sandbox; /* read by others too */
-    uint32_t sandbox_attempt;
-    bool other_handler; /* a RuntimeClass has given the sandbox to something else than runc */
+    uint32_t sandbox_attempt, next_sandbox_attempt;
+    char *surplus_sandbox; /* the ID of a second ready one; NULL: none */
+    bool has_addresses;    /* ip and ips are those of sandbox_id */
+    bool other_handler;    /* a RuntimeClass has given the sandbox to something else than runc */
     int sandbox_failures;
     int64_t sandbox_retry_us;
     char *ip, *ips; /* the primary one; all, with a comma. Set under lock, since others read them */
@@ -208,16 +220,7 @@ struct kubelet_pod {
     struct pod_suspicion suspicion;
     struct pod_fence fence;
     struct pod_sleep sleep;
-    struct pod_move *move;           /* NULL: it has never moved */
-    struct kubelet_adopted *adopted; /* runs found in the runtime, until the object says what they are */
-    size_t adopted_count;
-    bool is_foreign; /* found in an external runtime, where another kubelet has created it */
-};
-
-struct kubelet_adopted {
-    char *name; /* of the container */
-    int restarts;
-    struct kubelet_instance instance;
+    struct pod_move *move; /* NULL: it has never moved */
 };
 
 struct kubelet {
@@ -256,6 +259,7 @@ struct kubelet {
     struct watchdog_probe probe; /* of the lock; its holders also take those of the pods and of the pool */
     struct kubelet_pod *pods;
     size_t pod_count;
+    atomic_uint pod_removals;             /* from the table */
     int64_t refused_us, refusal_pause_us; /* see admit.c */
     bool synced;                          /* all pods of the API have been seen once */
     struct client_watch *watch, *configmap_watch, *secret_watch, *trust_bundle_watch, *node_watch;
@@ -324,6 +328,7 @@ char *kubelet_pod_dir(const struct kubelet_pod *pod);            /* <data-dir>/p
 bool pod_prepare(struct kubelet_pod *pod, const json_t *object); /* volumes and sandbox; false: not now */
 const char *pod_container_list(enum pod_container_kind kind);    /* "containers", … */
 const json_t *pod_container_spec(const json_t *object, const struct kubelet_container *c);
+/* Creates an instance, unless there is one that has not been started, and starts it. */
 void pod_start_container(struct kubelet_pod *pod, const json_t *object, struct kubelet_container *c);
 int pod_ask_guard(const struct kubelet_pod *pod, const json_t *object, struct err *err);
 int pod_sandbox_refresh(struct kubelet_pod *pod);
@@ -331,11 +336,7 @@ int pod_sandbox_refresh(struct kubelet_pod *pod);
 int pod_end_container(struct kubelet_container *c, const json_t *object, const char *id, struct err *err);
 int pod_remove_all(struct kubelet_pod *pod, const json_t *object);
 void instance_clear(struct kubelet_instance *instance);
-void probe_container_started(struct kubelet_container *c, const json_t *spec);
 void probe_container_resumed(struct kubelet_container *c, const json_t *spec, struct probe_history history);
-/* The startup probe until it has succeeded, then the others. One that finds the pod without an address waits
- * for another call. */
-void probe_container_schedule(struct kubelet_container *c);
 void probe_container_ended(struct kubelet_container *c);
 
 /* Whether its instance is from before the last restart of all containers. */

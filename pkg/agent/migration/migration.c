@@ -18,6 +18,7 @@ const struct migrator *migration_migrator(void)
         .volumes_expected = move_volumes_expected,
         .start_container = move_start_container,
         .start_owed = move_start_owed,
+        .has_moved = move_has_moved,
         .restores = move_restores,
     };
     return &migrator;

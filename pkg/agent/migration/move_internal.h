@@ -78,6 +78,7 @@ json_t *move_volumes_to_follow(const struct kubelet_pod *pod);
 bool move_volumes_expected(const struct kubelet_pod *pod);
 int move_start_container(struct kubelet_container *c, struct err *err);
 bool move_start_owed(const struct kubelet_container *c);
+bool move_has_moved(const struct kubelet_container *c, const char *id);
 bool move_restores(const struct kubelet_pod *pod);
 
 /* move_records.c; any thread. Records are copied on their way in and out. */

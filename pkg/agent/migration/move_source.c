@@ -31,7 +31,7 @@ static int describe_running(struct kubelet_container *c, json_t *facts, struct e
 {
     struct kubelet *k = c->pod->kubelet;
     pthread_mutex_lock(&c->pod->lock);
-    bool runs = c->now.state == POD_STATE_RUNNING && !c->killing;
+    bool runs = c->now.state == POD_STATE_RUNNING && !c->killing && !c->in_post_start;
     json_object_set_new(facts, "ready", json_boolean(c->ready));
     json_object_set_new(facts, "started", json_boolean(c->started));
     pthread_mutex_unlock(&c->pod->lock);

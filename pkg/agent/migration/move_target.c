@@ -99,6 +99,12 @@ void move_inherit(struct kubelet_pod *pod)
     pthread_mutex_unlock(&pod->lock);
 }
 
+bool move_has_moved(const struct kubelet_container *c, const char *id)
+{
+    return !move_at_rest(move_side_of(c->pod->move->record).state) ||
+           !strcmp(json_str_or_empty(move_facts(c), "id"), id);
+}
+
 bool move_restores(const struct kubelet_pod *pod)
 {
     return pod->move && move_side_of(pod->move->record).state == MOVE_RECEIVED;

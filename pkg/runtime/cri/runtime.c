@@ -17,6 +17,7 @@
 
 /* A sandbox may have to wait for the network plugins; a pull unpacks when its last byte has come. */
 #define TIMEOUT_MS (2 * 60 * 1000)
+#define LIST_POD_TIMEOUT_MS 10000
 #define PULL_PATIENCE_US (INT64_C(30) * 60 * 1000000)
 #define COMMAND_START_US 2000000
 
@@ -173,6 +174,32 @@ static int rt_list_containers(struct cri_runtime *rt, const char *sandbox, Cri__
     filter.pod_sandbox_id = field(sandbox);
     request.filter = &filter;
     return CALL(rt, RUNTIME "ListContainers", &request, list_containers_response, TIMEOUT_MS, out, err);
+}
+
+static int rt_list_pod(struct cri_runtime *rt, const char *uid, Cri__ListPodSandboxResponse **sandboxes,
+                       Cri__ListContainersResponse **containers, struct err *err)
+{
+    Cri__Pair label = CRI__PAIR__INIT, *selector = &label;
+    Cri__PodSandboxFilter sandbox_filter = CRI__POD_SANDBOX_FILTER__INIT;
+    Cri__ContainerFilter container_filter = CRI__CONTAINER_FILTER__INIT;
+    Cri__ListPodSandboxRequest first = CRI__LIST_POD_SANDBOX_REQUEST__INIT;
+    Cri__ListContainersRequest second = CRI__LIST_CONTAINERS_REQUEST__INIT;
+    Cri__ListPodSandboxResponse *found = NULL;
+    label.key = field(LABEL_POD_UID);
+    label.value = field(uid);
+    sandbox_filter.label_selector = container_filter.label_selector = &selector;
+    sandbox_filter.n_label_selector = container_filter.n_label_selector = 1;
+    first.filter = &sandbox_filter;
+    second.filter = &container_filter;
+    int rc = CALL(rt, RUNTIME "ListPodSandbox", &first, list_pod_sandbox_response, LIST_POD_TIMEOUT_MS,
+                  &found, err)
+                 ?: CALL(rt, RUNTIME "ListContainers", &second, list_containers_response, LIST_POD_TIMEOUT_MS,
+                         containers, err);
+    if (rc)
+        cri_free(found);
+    else
+        *sandboxes = found;
+    return rc;
 }
 
 static int rt_container_status(struct cri_runtime *rt, const char *id, Cri__ContainerStatusResponse **out,
@@ -411,6 +438,7 @@ static const struct cri_ops client_ops = {
     .stop_container = rt_stop_container,
     .remove_container = rt_remove_container,
     .list_containers = rt_list_containers,
+    .list_pod = rt_list_pod,
     .container_status = rt_container_status,
     .list_stats = rt_list_stats,
     .reopen_log = rt_reopen_log,

@@ -19,6 +19,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define LABEL_POD_UID "io.kubernetes.pod.uid" /* of sandboxes and containers */
+
 struct cri_runtime;
 
 struct cri_exec {
@@ -62,6 +64,9 @@ struct cri_ops {
     int (*remove_container)(struct cri_runtime *rt, const char *id, struct err *err);
     int (*list_containers)(struct cri_runtime *rt, const char *sandbox, Cri__ListContainersResponse **out,
                            struct err *err); /* sandbox NULL: of all */
+    /* Those with this pod's UID as a label. It has a short timeout, since each sync of a pod waits for it. */
+    int (*list_pod)(struct cri_runtime *rt, const char *uid, Cri__ListPodSandboxResponse **sandboxes,
+                    Cri__ListContainersResponse **containers, struct err *err);
     int (*container_status)(struct cri_runtime *rt, const char *id, Cri__ContainerStatusResponse **out,
                             struct err *err);
     int (*list_stats)(struct cri_runtime *rt, Cri__ListContainerStatsResponse **out, struct err *err);

@@ -221,15 +221,19 @@ static int container_status(struct cri_runtime *rt, const char *id, Cri__Contain
     return 0;
 }
 
-static int list_containers(struct cri_runtime *rt, const char *sandbox, Cri__ListContainersResponse **out,
-                           struct err *err)
+/* uid NULL: of all pods. */
+static bool is_of_pod(const struct sandbox *s, const char *uid)
 {
-    (void)rt, (void)err;
+    return !uid || !strcmp(s->config->metadata->uid, uid);
+}
+
+static Cri__ListContainersResponse *find_containers(const char *sandbox, const char *uid)
+{
     Cri__ListContainersResponse *list =
         copy_message(&(Cri__ListContainersResponse)CRI__LIST_CONTAINERS_RESPONSE__INIT);
     each_entry(e)
     {
-        if (sandbox && strcmp(sandbox, e->sandbox->id) != 0)
+        if ((sandbox && strcmp(sandbox, e->sandbox->id) != 0) || !is_of_pod(e->sandbox, uid))
             continue;
         Cri__Container item = CRI__CONTAINER__INIT;
         item.id = e->id;
@@ -243,7 +247,14 @@ static int list_containers(struct cri_runtime *rt, const char *sandbox, Cri__Lis
             mem_reallocarray(list->containers, list->n_containers + 1, sizeof(*list->containers));
         list->containers[list->n_containers++] = copy_message(&item);
     }
-    *out = list;
+    return list;
+}
+
+static int list_containers(struct cri_runtime *rt, const char *sandbox, Cri__ListContainersResponse **out,
+                           struct err *err)
+{
+    (void)rt, (void)err;
+    *out = find_containers(sandbox, NULL);
     return 0;
 }
 
@@ -350,13 +361,12 @@ static int sandbox_status(struct cri_runtime *rt, const char *id, Cri__PodSandbo
     return 0;
 }
 
-static int list_sandboxes(struct cri_runtime *rt, Cri__ListPodSandboxResponse **out, struct err *err)
+static Cri__ListPodSandboxResponse *find_sandboxes(const char *uid)
 {
-    (void)rt, (void)err;
     Cri__ListPodSandboxResponse *list =
         copy_message(&(Cri__ListPodSandboxResponse)CRI__LIST_POD_SANDBOX_RESPONSE__INIT);
     for (struct sandbox *s = sandboxes; s; s = s->next) {
-        if (s->removed || s->node != node_here())
+        if (s->removed || s->node != node_here() || !is_of_pod(s, uid))
             continue;
         Cri__PodSandbox item = CRI__POD_SANDBOX__INIT;
         item.id = s->id;
@@ -367,7 +377,22 @@ static int list_sandboxes(struct cri_runtime *rt, Cri__ListPodSandboxResponse **
         list->items = mem_reallocarray(list->items, list->n_items + 1, sizeof(*list->items));
         list->items[list->n_items++] = copy_message(&item);
     }
-    *out = list;
+    return list;
+}
+
+static int list_sandboxes(struct cri_runtime *rt, Cri__ListPodSandboxResponse **out, struct err *err)
+{
+    (void)rt, (void)err;
+    *out = find_sandboxes(NULL);
+    return 0;
+}
+
+static int list_pod(struct cri_runtime *rt, const char *uid, Cri__ListPodSandboxResponse **found_sandboxes,
+                    Cri__ListContainersResponse **found_containers, struct err *err)
+{
+    (void)rt, (void)err;
+    *found_sandboxes = find_sandboxes(uid);
+    *found_containers = find_containers(NULL, uid);
     return 0;
 }
 
@@ -440,6 +465,7 @@ WRAP(struct cri_runtime *, cri_connect, const char *endpoint)
                                        .stop_container = stop_container,
                                        .remove_container = remove_container,
                                        .list_containers = list_containers,
+                                       .list_pod = list_pod,
                                        .container_status = container_status,
                                        .list_images = list_images,
                                        .image_status = image_status,

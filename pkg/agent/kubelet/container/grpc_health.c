@@ -44,7 +44,7 @@ static int check(const char *address, const char *service, int64_t timeout_s, st
                          status_name(status));
 }
 
-int grpc_health(const json_t *action, const json_t *spec, const char *host, int64_t timeout_s,
+int grpc_health(const json_t *action, const json_t *spec, const char *host, struct probe_limit limit,
                 struct err *err)
 {
     struct err why;
@@ -52,9 +52,9 @@ int grpc_health(const json_t *action, const json_t *spec, const char *host, int6
     if (rc)
         return rc;
     char *address mem_auto = ip_with_port(host, port);
-    rc = tcp_connect(action, spec, host, timeout_s, &why);
+    rc = tcp_connect(action, spec, host, limit, &why);
     if (rc)
         return err_set(err, rc, "timeout: failed to connect service \"%s\" within %llds: %s", address,
-                       (long long)timeout_s, why.message);
-    return check(address, json_str_or_empty(action, "service"), timeout_s, err);
+                       (long long)limit.timeout_s, why.message);
+    return check(address, json_str_or_empty(action, "service"), limit.timeout_s, err);
 }

@@ -84,8 +84,8 @@ static bool leads_on(const struct https_answer *answer, const char *host)
 }
 
 /* One request, on a connection of its own; its time is what is left of that for all. */
-static int ask(const char *url, char **headers, int64_t until_us, struct https_answer *answer,
-               struct err *err)
+static int ask(const char *url, char **headers, int64_t until_us, const atomic_bool *cancelled,
+               struct https_answer *answer, struct err *err)
 {
     static const struct https_options options = {.trust = HTTPS_TRUST_ANYBODY, .plain_too = true};
     int64_t left_ms = (until_us - clock_mono_us()) / 1000;
@@ -93,7 +93,8 @@ static int ask(const char *url, char **headers, int64_t until_us, struct https_a
                                     .headers = (const char *const *)headers,
                                     .agent = "kube-probe/" KUBERNETES_RELEASE,
                                     .timeout_ms = left_ms > 0 ? left_ms : 1,
-                                    .answer_max = HTTP_BODY_MAX};
+                                    .answer_max = HTTP_BODY_MAX,
+                                    .give_up = cancelled};
     struct https_client *client;
     struct err why;
     int rc = https_open(&client, &options, &why);
@@ -109,12 +110,12 @@ static int ask(const char *url, char **headers, int64_t until_us, struct https_a
                                   : "exceeded while awaiting headers");
 }
 
-int http_get(const json_t *action, const json_t *spec, const char *host, int64_t timeout_s,
+int http_get(const json_t *action, const json_t *spec, const char *host, struct probe_limit limit,
              struct https_answer *answer, struct err *err)
 {
     const char *named = json_str(action, "host"), *path = url_after_host(json_str_or_empty(action, "path"));
     bool https = strcasecmp(json_str_or_empty(action, "scheme"), "HTTPS") == 0;
-    int64_t until_us = clock_mono_us() + timeout_s * 1000000;
+    int64_t until_us = clock_mono_us() + limit.timeout_s * 1000000;
     int port = 0, rc = http_port(&port, json_object_get(action, "port"), spec, err);
     if (rc)
         return rc;
@@ -130,7 +131,7 @@ int http_get(const json_t *action, const json_t *spec, const char *host, int64_t
     char *url = buf_steal(&text);
     mem_auto char *first = https_url_host(url);
     mem_auto char **headers = make_headers(action);
-    for (int redirects = 0; !(rc = ask(url, headers, until_us, answer, err)); redirects++) {
+    for (int redirects = 0; !(rc = ask(url, headers, until_us, limit.cancelled, answer, err)); redirects++) {
         if (!leads_on(answer, first ? first : host))
             break;
         free(url);
@@ -146,16 +147,24 @@ int http_get(const json_t *action, const json_t *spec, const char *host, int64_t
     return rc;
 }
 
-static int connect_in_time(const struct addrinfo *address, int64_t timeout_s)
+static bool becomes_writable(int fd, struct probe_limit limit)
+{
+    for (int64_t waited_s = 0; waited_s < limit.timeout_s && !(limit.cancelled && *limit.cancelled);
+         waited_s++)
+        if (poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, 1000) > 0)
+            return true;
+    return false;
+}
+
+static int connect_in_time(const struct addrinfo *address, struct probe_limit limit)
 {
     int fd = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return errno;
     int error = connect(fd, address->ai_addr, address->ai_addrlen) == 0 ? 0 : errno;
     if (error == EINPROGRESS) {
-        struct pollfd ready = {.fd = fd, .events = POLLOUT};
         socklen_t len = sizeof(error);
-        if (poll(&ready, 1, (int)(timeout_s * 1000)) <= 0)
+        if (!becomes_writable(fd, limit))
             error = ETIMEDOUT;
         else
             getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len);
@@ -164,7 +173,7 @@ static int connect_in_time(const struct addrinfo *address, int64_t timeout_s)
     return error;
 }
 
-int tcp_connect(const json_t *action, const json_t *spec, const char *host, int64_t timeout_s,
+int tcp_connect(const json_t *action, const json_t *spec, const char *host, struct probe_limit limit,
                 struct err *err)
 {
     char port[16];
@@ -178,7 +187,7 @@ int tcp_connect(const json_t *action, const json_t *spec, const char *host, int6
     snprintf(port, sizeof(port), "%d", number);
     if (getaddrinfo(host, port, &hints, &list) != 0)
         return err_set(err, ERR_UNAVAILABLE, "dial tcp: lookup %s: no such host", host);
-    int error = connect_in_time(list, timeout_s);
+    int error = connect_in_time(list, limit);
     freeaddrinfo(list);
     if (error == ETIMEDOUT)
         return err_set(err, ERR_TIMEOUT, "dial tcp %s:%s: i/o timeout", host, port);

@@ -8,6 +8,7 @@
 #include "kubelet/container/log_read.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/metrics/metrics.h"
+#include "kubelet/pod_listing.h"
 
 #include <fcntl.h>
 #include <string.h>
@@ -16,10 +17,6 @@
 #define TERMINATION_MESSAGE_MAX 4096
 #define TERMINATION_LOG_MAX 2048
 #define TERMINATION_LOG_LINES 80
-#define MESSAGE_LOST "The container could not be located when the pod was terminated"
-
-/* How often a container that an event calls ended is asked for until the runtime shows it so. */
-#define REFRESH_TRIES 72 /* about a minute, after which a relist notices the exit */
 
 void instance_clear(struct kubelet_instance *instance)
 {
@@ -61,6 +58,17 @@ static json_t *user_of(const Cri__ContainerStatus *status)
     return json_pack("{s:o}", "linux", ids);
 }
 
+void instance_set_lost(struct kubelet_instance *instance)
+{
+    instance->state = POD_STATE_EXITED;
+    instance->exit_code = 137;
+    replace(&instance->reason, INSTANCE_LOST_REASON);
+    instance_set_message(instance, INSTANCE_LOST_MESSAGE, strlen(INSTANCE_LOST_MESSAGE));
+    instance->finished_us = clock_wall_us();
+    if (instance->started_us <= 0)
+        instance->started_us = instance->finished_us;
+}
+
 void instance_from_status(struct kubelet_instance *out, const Cri__ContainerStatus *status)
 {
     replace(&out->id, status->id);
@@ -80,9 +88,9 @@ void instance_from_status(struct kubelet_instance *out, const Cri__ContainerStat
     out->finished_us = status->finished_at / 1000;
     if (out->started_us == 0) /* it could not be started */
         out->started_us = out->finished_us;
-    out->state = status->state == CRI__CONTAINER_STATE__CONTAINER_CREATED   ? POD_STATE_CREATED
-                 : status->state == CRI__CONTAINER_STATE__CONTAINER_RUNNING ? POD_STATE_RUNNING
-                                                                            : POD_STATE_EXITED;
+    out->state = listing_state(status->state);
+    if (status->state == CRI__CONTAINER_STATE__CONTAINER_UNKNOWN)
+        instance_set_lost(out);
 }
 
 /* The end of a file, where the cause stands. */
@@ -123,48 +131,57 @@ void instance_kill_remaining(const struct kubelet_pod *pod, const struct kubelet
                  instance->id, pod->namespace, pod->name);
 }
 
-/* Brings c->now up to date. Returns milliseconds after which to look again (the runtime is behind an exit
- * event), 0 when all is well. */
+static void note_exit(struct kubelet_container *c)
+{
+    json_auto_t *object = kubelet_pod_object(c->pod);
+    c->cancelled = true;
+    instance_kill_remaining(c->pod, &c->now);
+    instance_read_message(c, &c->now, object ? pod_container_spec(object, c) : NULL);
+    probe_container_ended(c);
+    kubelet_metrics_container_exited(c);
+    if (c->now.started_us > 0 && c->now.finished_us - c->now.started_us >= POD_BACKOFF_RESET_US)
+        c->crashes = 0;
+}
+
 int instance_refresh(struct kubelet_container *c)
 {
     struct kubelet *k = c->pod->kubelet;
-    struct err err;
     Cri__ContainerStatusResponse *response = NULL;
     enum pod_container_state before = c->now.state;
-    int rc = k->rt->ops->container_status(k->rt, c->now.id, &response, &err);
+    int rc = k->rt->ops->container_status(k->rt, c->now.id, &response, NULL);
     pthread_mutex_lock(&c->pod->lock);
-    if (rc == 0 && response->status) {
+    if (rc == 0 && response->status)
         instance_from_status(&c->now, response->status);
-    } else if (rc == ERR_NOT_FOUND) {
-        c->now.state = POD_STATE_EXITED; /* removed behind our back */
-        c->now.exit_code = 137;
-        replace(&c->now.reason, "ContainerStatusUnknown");
-        instance_set_message(&c->now, MESSAGE_LOST, sizeof(MESSAGE_LOST) - 1);
-        c->now.finished_us = clock_wall_us();
-    }
+    else if (rc == ERR_NOT_FOUND)
+        instance_set_lost(&c->now);
     pthread_mutex_unlock(&c->pod->lock);
     cri_free(response);
-    if (rc && rc != ERR_NOT_FOUND)
-        return 500;
-    if (c->now.state == POD_STATE_EXITED && before != POD_STATE_EXITED) {
-        instance_kill_remaining(c->pod, &c->now);
-        json_t *object = kubelet_pod_object(c->pod);
-        instance_read_message(c, &c->now, object ? pod_container_spec(object, c) : NULL);
-        json_decref(object);
-        probe_container_ended(c);
-        kubelet_metrics_container_exited(c);
-        if (c->now.started_us > 0 && c->now.finished_us - c->now.started_us >= POD_BACKOFF_RESET_US)
-            c->crashes = 0;
-    }
+    if (c->now.state == POD_STATE_EXITED && before != POD_STATE_EXITED)
+        note_exit(c);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+/* The instance before the last is of no further use: `logs --previous` and lastState want only one. */
+void container_take_instance(struct kubelet_container *c, struct kubelet_instance instance)
+{
+    struct kubelet *k = c->pod->kubelet;
+    bool shifts = c->now.id && c->now.state != POD_STATE_CREATED, drops_last = shifts && c->last.id;
+    uint32_t dropped_attempt = c->last.attempt;
+    probe_container_ended(c);
     pthread_mutex_lock(&c->pod->lock);
-    int tries = c->refresh_tries;
-    bool is_done = c->now.state == POD_STATE_EXITED || tries == 0 || tries > REFRESH_TRIES;
-    c->refresh_tries = is_done ? 0 : tries + 1;
+    instance_clear(shifts ? &c->last : &c->now);
+    if (shifts)
+        c->last = c->now;
+    c->now = instance;
     pthread_mutex_unlock(&c->pod->lock);
-    if (is_done)
-        return 0;
-    /* containerd syncs the status to disk after the event, which takes seconds on a busy disk. */
-    return tries <= 6 ? 5 : tries <= 12 ? 100 : 1000;
+    c->hook_failed = false;
+    c->cancelled = false;
+    if (k->stopping)
+        c->cancelled = true;
+    if (!drops_last)
+        return;
+    kubelet_sweep_later(k);
+    container_remove_logs(c, dropped_attempt < instance.attempt ? dropped_attempt + 1 : instance.attempt);
 }
 
 void container_set_wait(struct kubelet_container *c, const char *reason, const char *message)

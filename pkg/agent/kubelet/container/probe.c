@@ -11,6 +11,7 @@
 #include "codec/json.h"
 #include "kubelet/container/grpc_health.h"
 #include "kubelet/container/http_get.h"
+#include "kubelet/container/pod_env.h"
 #include "kubelet/kubelet_internal.h"
 
 #include <stddef.h>
@@ -38,7 +39,8 @@ static void wake_pod(struct kubelet_pod *pod)
     pool_schedule(pod->kubelet->pool, &pod->task, 0);
 }
 
-void probe_container_schedule(struct kubelet_container *c)
+/* The startup probe until it has succeeded, then the others. */
+static void probe_container_schedule(struct kubelet_container *c)
 {
     int64_t due_us[PROBE_KINDS];
     pthread_mutex_lock(&c->pod->lock);
@@ -72,11 +74,6 @@ void probe_container_resumed(struct kubelet_container *c, const json_t *spec, st
     probe_container_schedule(c);
 }
 
-void probe_container_started(struct kubelet_container *c, const json_t *spec)
-{
-    probe_container_resumed(c, spec, (struct probe_history){0});
-}
-
 void probe_container_ended(struct kubelet_container *c)
 {
     pthread_mutex_lock(&c->pod->lock);
@@ -98,9 +95,34 @@ char *probe_output(const Cri__ExecSyncResponse *response)
     return out.len ? buf_steal(&out) : mem_strdup("");
 }
 
-static enum verdict probe_exec(struct kubelet *k, const json_t *command, const char *id, int64_t timeout_s,
-                               struct err *err)
+/* As in Kubernetes, $(NAME) stands for the literal value of a variable; one from elsewhere counts as empty.
+ * The caller's; NULL: it is too long. */
+static json_t *expand_command(const json_t *command, const json_t *spec)
 {
+    json_auto_t *env = json_object(), *expanded = json_array();
+    size_t i, bytes = 0;
+    json_t *item;
+    json_array_foreach(json_at(spec, "env"), i, item)
+        json_set_str(env, json_str_or_empty(item, "name"), json_str_or_empty(item, "value"));
+    json_array_foreach(command, i, item)
+    {
+        buf_auto struct buf word = BUF_INIT;
+        if (!fields_expand(&word, json_string_value(item) ?: "", env) ||
+            (bytes += word.len) > POD_ENV_BYTES_MAX)
+            return NULL;
+        json_array_append_new(expanded, json_string(buf_str(&word)));
+    }
+    return json_incref(expanded);
+}
+
+static enum verdict probe_exec(struct kubelet *k, const json_t *action, const json_t *spec, const char *id,
+                               int64_t timeout_s, struct err *err)
+{
+    json_auto_t *command = expand_command(json_at(action, "command"), spec);
+    if (!command) {
+        err_set(err, ERR_TOO_LARGE, "the command is too long after the expansion of its variables");
+        return UNKNOWN;
+    }
     size_t count = json_array_size(command);
     const char **argv mem_auto = mem_calloc(count + 1, sizeof(*argv));
     for (size_t i = 0; i < count; i++)
@@ -120,11 +142,11 @@ static enum verdict probe_exec(struct kubelet *k, const json_t *command, const c
 }
 
 /* An answer that leads to another host is as good as any, and told. */
-static enum verdict probe_http(const json_t *action, const json_t *spec, const char *ip, int64_t timeout_s,
-                               struct err *err)
+static enum verdict probe_http(const json_t *action, const json_t *spec, const char *ip,
+                               struct probe_limit limit, struct err *err)
 {
     struct https_answer answer = {0};
-    int rc = http_get(action, spec, ip, timeout_s, &answer, err);
+    int rc = http_get(action, spec, ip, limit, &answer, err);
     enum verdict verdict = rc == ERR_INVALID ? UNKNOWN : rc ? SICK : answer.status < 300 ? HEALTHY : WARNED;
     if (rc == 0 && (answer.status < 200 || answer.status >= 400)) {
         err_set(err, ERR_INTERNAL, "HTTP probe failed with statuscode: %d", answer.status);
@@ -144,15 +166,13 @@ static enum verdict probe_once(struct kubelet_probe *probe, const json_t *spec, 
     int64_t timeout_s = json_int_or(1, definition, "timeoutSeconds");
     const json_t *exec = json_object_get(definition, "exec"), *http = json_object_get(definition, "httpGet"),
                  *grpc = json_object_get(definition, "grpc"), *tcp = json_object_get(definition, "tcpSocket");
-    if (timeout_s < 1)
-        timeout_s = 1;
+    const struct probe_limit limit = {MAX(timeout_s, 1), &probe->container->cancelled};
     if (exec)
-        return probe_exec(probe->container->pod->kubelet, json_object_get(exec, "command"), id, timeout_s,
-                          err);
+        return probe_exec(probe->container->pod->kubelet, exec, spec, id, limit.timeout_s, err);
     if (http)
-        return probe_http(http, spec, ip, timeout_s, err);
-    int rc = grpc  ? grpc_health(grpc, spec, ip, timeout_s, err)
-             : tcp ? tcp_connect(tcp, spec, ip, timeout_s, err)
+        return probe_http(http, spec, ip, limit, err);
+    int rc = grpc  ? grpc_health(grpc, spec, ip, limit, err)
+             : tcp ? tcp_connect(tcp, spec, ip, limit, err)
                    : 0;
     return rc == ERR_INVALID ? UNKNOWN : rc ? SICK : HEALTHY;
 }
@@ -274,7 +294,7 @@ static int64_t run_probe(struct kubelet_probe *probe, const struct probe_view *v
     const json_t *definition = json_object_get(spec, members[probe->kind]);
     enum verdict verdict = probe_with_retries(probe, spec, view->id, view->ip, &err);
     bool early = verdict >= SICK && too_early(view, definition, start);
-    bool excused = verdict >= SICK && is_frozen(view);
+    bool excused = verdict >= SICK && (c->cancelled || is_frozen(view));
     bool changed = false, current, active;
     pthread_mutex_lock(&c->pod->lock);
     current = is_heeded(probe) && view->attempt == probe->attempt && !excused;

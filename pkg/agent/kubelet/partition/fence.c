@@ -11,6 +11,7 @@
 #include "helpers/partition/eviction.h"
 #include "helpers/partition/unreachable.h"
 #include "kubelet/partition/fence_watchdog.h"
+#include "kubelet/pod_records.h"
 #include "kubelet/restart_policy.h"
 #include "object/condition.h"
 #include "volume/local/local_volume_plan.h"
@@ -376,9 +377,7 @@ static void report_stop(struct turn *turn)
              pod->name);
     if (restart_policy_of(turn->object) == POD_RESTART_ALWAYS)
         return;
-    pod->ended = pod->fence.ended = true;
-    pod->end_reason = mem_strdup(POD_REASON_FENCED);
-    pod->end_message = mem_strdup(FENCE_MESSAGE);
+    pod_record_end(pod, POD_REASON_FENCED, FENCE_MESSAGE);
 }
 
 /* The servers replace the pod of an agent only if it has this condition. It follows the watchdog's file. */

@@ -95,7 +95,7 @@ static void expect(char grpc_status, char health, const char *wanted)
     assert_int_equal(getsockname(s.fd, (struct sockaddr *)&address, &len), 0);
     assert_int_equal(pthread_create(&s.thread, NULL, serve, &s), 0);
     json_auto_t *action = json_pack("{s:i, s:s}", "port", ntohs(address.sin_port), "service", "web");
-    int rc = grpc_health(action, NULL, "127.0.0.1", 20, &err);
+    int rc = grpc_health(action, NULL, "127.0.0.1", (struct probe_limit){.timeout_s = 20}, &err);
     shutdown(s.fd, SHUT_RDWR);
     pthread_join(s.thread, NULL);
     close(s.fd);
@@ -120,7 +120,8 @@ static void test_no_server(void **state)
     (void)state;
     struct err err = {0};
     json_auto_t *action = json_pack("{s:i}", "port", 1);
-    assert_int_not_equal(grpc_health(action, NULL, "127.0.0.1", 20, &err), 0);
+    assert_int_not_equal(grpc_health(action, NULL, "127.0.0.1", (struct probe_limit){.timeout_s = 20}, &err),
+                         0);
     assert_non_null(strstr(err.message, "timeout: failed to connect service \"127.0.0.1:1\" within 20s: "));
 }
 

@@ -67,7 +67,9 @@ static char *ask(const char *path, long *status)
     struct err err = {0};
     struct https_answer got = {0};
     json_auto_t *action = json_pack("{ss si}", "path", path, "port", port);
-    *status = http_get(action, NULL, "127.0.0.1", 20, &got, &err) ? 0 : got.status;
+    *status = http_get(action, NULL, "127.0.0.1", (struct probe_limit){.timeout_s = 20}, &got, &err)
+                  ? 0
+                  : got.status;
     char *text = strdup(*status ? buf_str(&got.body) : err.message);
     https_answer_free(&got);
     return text;
@@ -114,7 +116,8 @@ static void test_a_host_or_header_cannot_add_to_the_request(void **state)
     for (size_t i = 0; i < json_array_size(actions); i++) {
         struct err err = {0};
         https_answer_auto struct https_answer got = {0};
-        assert_int_equal(http_get(json_array_get(actions, i), NULL, "127.0.0.1", 20, &got, &err),
+        assert_int_equal(http_get(json_array_get(actions, i), NULL, "127.0.0.1",
+                                  (struct probe_limit){.timeout_s = 20}, &got, &err),
                          ERR_INVALID);
     }
     assert_int_equal(atomic_load(&requests), 0);

@@ -256,7 +256,7 @@ static void test_a_probe_that_is_led_away(void **state)
     close(listener);
 }
 
-static void test_a_sandbox_that_takes_long_is_told_of(void **state)
+static void test_a_new_pod_has_a_status_while_the_runtime_hangs(void **state)
 {
     (void)state;
     fixture_signal(&fixture, SIGSTOP);
@@ -541,7 +541,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_image_that_is_not_there),
         cmocka_unit_test(test_a_runtime_that_restarts_fails_no_probe),
         cmocka_unit_test(test_probes),
-        cmocka_unit_test(test_a_sandbox_that_takes_long_is_told_of),
+        cmocka_unit_test(test_a_new_pod_has_a_status_while_the_runtime_hangs),
         cmocka_unit_test(test_a_probe_that_is_led_away),
         cmocka_unit_test(test_an_irreversible_pod_waits_for_finality_once),
         cmocka_unit_test(test_a_log_that_a_stop_cuts_short_fails),

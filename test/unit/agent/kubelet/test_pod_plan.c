@@ -23,7 +23,7 @@ static void decide(struct pod_plan_view view, const struct pod_plan_container *c
 
 static void expect(const char *text)
 {
-    static const char *const names[] = {"sandbox", "start", "kill", "stop", "remove", "finish"};
+    static const char *const names[] = {"sandbox", "start", "kill", "stop", "surplus", "remove", "finish"};
     char got[512] = "";
     for (size_t i = 0; i < plan.action_count; i++) {
         const struct pod_action *a = &plan.actions[i];
@@ -82,6 +82,7 @@ static void test_a_restart_of_all_stops_them_and_begins_again(void **state)
     decide(never, all, 4);
     expect("");
     all[3].state = POD_STATE_EXITED;
+    all[3].killing = false;
     decide(never, all, 4);
     expect("start 0");
     all[0] = (struct pod_plan_container)INIT_DONE;
