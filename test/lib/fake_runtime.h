@@ -50,6 +50,7 @@ static struct fake_runtime {
     size_t sandbox_count, container_count;
     char log[1024]; /* "start app, stop app, " */
     bool aborted;
+    int64_t image_user; /* of all images */
     /* Is called before and after each request. If it returns true, the request fails at that point. */
     bool (*fails)(bool changes, bool is_done);
 } fake = {.lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
@@ -472,6 +473,13 @@ static inline int fake_watch_exits(struct cri_runtime *rt, bool (*fn)(void *arg,
 
 /* ---- the runtime and its images ---- */
 
+/* Containers write no logs. */
+static inline int fake_reopen_log(struct cri_runtime *rt, const char *id, struct err *err)
+{
+    (void)rt, (void)id, (void)err;
+    return 0;
+}
+
 static inline int fake_version(struct cri_runtime *rt, Cri__VersionResponse **out, struct err *err)
 {
     (void)rt, (void)err;
@@ -498,6 +506,9 @@ static inline int fake_find_image(Cri__ImageStatusResponse **out)
     Cri__ImageStatusResponse response = CRI__IMAGE_STATUS_RESPONSE__INIT;
     Cri__Image image = CRI__IMAGE__INIT;
     char id[] = FAKE_IMAGE_ID;
+    Cri__Int64Value user = CRI__INT64_VALUE__INIT;
+    user.value = fake.image_user;
+    image.uid = &user;
     response.image = &image;
     image.id = id;
     *out = fake_copy(&response);
@@ -532,6 +543,7 @@ static inline struct cri_runtime *fake_runtime(void)
                                        .remove_container = fake_remove_container,
                                        .list_containers = fake_list_containers,
                                        .list_pod = fake_list_pod,
+                                       .reopen_log = fake_reopen_log,
                                        .container_status = fake_container_status,
                                        .exec_sync = fake_exec_sync,
                                        .list_images = fake_list_images,

@@ -383,12 +383,17 @@ static int check_non_root(const struct kubelet_container *c, const json_t *objec
     if (!pod_config_non_root(object, spec))
         return 0;
     int64_t user = pod_user_of(object, spec);
-    if (user > 0 || (user < 0 && image && image->uid && image->uid->value != 0))
+    int64_t of_image = image && image->uid ? image->uid->value : 0;
+    if (user > 0 || (user < 0 && of_image > 0 && of_image <= INT32_MAX))
         return 0;
     snprintf(of, sizeof(of), "(pod: \"%s_%s(%s)\", container: %s)", c->pod->name, c->pod->namespace,
              c->pod->uid, c->name);
     if (user == 0)
         return err_set(err, ERR_INVALID, "container's runAsUser breaks non-root policy %s", of);
+    if (of_image) /* the runtime may cut it to 32 bits, or look it up as a name */
+        return err_set(err, ERR_INVALID,
+                       "container has runAsNonRoot and image has an invalid user ID (%lld) %s",
+                       (long long)of_image, of);
     if (image && image->username && *image->username)
         return err_set(
             err, ERR_INVALID,

@@ -27,9 +27,12 @@ static struct scratch dir;
 static enum fault { CRASH, LOST_ANSWER } fault;
 static int points_left; /* until the fault; -1: it is over */
 static bool is_dead;
+static bool is_slow; /* requests that change something wait meanwhile */
 
 static bool fails(bool changes, bool is_done)
 {
+    while (is_slow && changes)
+        pthread_cond_wait(&fake.changed, &fake.lock);
     if (is_dead)
         return true;
     if (points_left < 0 || (fault == LOST_ANSWER && !(changes && is_done)) || points_left-- > 0)
@@ -514,6 +517,55 @@ static void test_variables_in_a_probe(void **state)
     live(probe_with_variables, -1);
 }
 
+static bool is_being_created(const json_t *pod)
+{
+    return !strcmp(json_str_or_empty(app_status(pod), "state", "waiting", "reason"), "ContainerCreating");
+}
+
+static void set_slow(bool slow)
+{
+    pthread_mutex_lock(&fake.lock);
+    is_slow = slow;
+    pthread_cond_broadcast(&fake.changed);
+    pthread_mutex_unlock(&fake.lock);
+}
+
+static void wait_for_sandbox(void)
+{
+    set_slow(true);
+    create_pod("'containers':[{" CONTAINER("app", "serve") "}]");
+    json_decref(await(is_being_created));
+    set_slow(false);
+    json_decref(await(is_ready));
+}
+
+static void test_a_pod_has_a_status_while_its_sandbox_takes_long(void **state)
+{
+    (void)state;
+    live(wait_for_sandbox, -1);
+}
+
+static bool is_refused(const json_t *pod)
+{
+    return strstr(json_str_or_empty(app_status(pod), "state", "waiting", "message"), "invalid user ID") !=
+           NULL;
+}
+
+static void refuse_user(void)
+{
+    create_pod("'securityContext':{'runAsNonRoot':true},'containers':[{" CONTAINER("app", "serve") "}]");
+    json_decref(await(is_refused));
+    expect_log("");
+}
+
+static void test_an_image_whose_user_wraps_around(void **state)
+{
+    (void)state;
+    fake.image_user = INT64_C(1) << 32;
+    live(refuse_user, -1);
+    fake.image_user = 0;
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_each_container_of_a_job_runs_once),
     cmocka_unit_test(test_work_that_was_interrupted_is_repeated),
@@ -526,5 +578,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_an_eviction_survives_a_crash),
     cmocka_unit_test(test_post_start_delays_probes_and_containers_but_no_deletion),
     cmocka_unit_test(test_variables_in_a_probe),
+    cmocka_unit_test(test_a_pod_has_a_status_while_its_sandbox_takes_long),
+    cmocka_unit_test(test_an_image_whose_user_wraps_around),
 };
 UNIT_MAIN(tests)
