@@ -94,21 +94,21 @@ static bool same_containers(const json_t *spec, const json_t *live)
     return true;
 }
 
-/* The caller's; NULL: the spec keeps the standard. */
-static char *violations(struct standard standard, const json_t *spec)
+/* The caller's; NULL: the pod or template keeps the standard. */
+static char *violations(struct standard standard, const json_t *pod)
 {
     buf_auto struct buf broken = BUF_INIT;
-    pod_security_check(&broken, standard.level, spec, true);
+    pod_security_check(&broken, standard.level, pod, true);
     if (!broken.len)
         return NULL;
     return mem_printf("would violate PodSecurity \"%s:%s\": %s", pod_security_name(standard.level),
                       standard.version, buf_str(&broken));
 }
 
-static void warn_of_spec(struct api_call *call, const json_t *labels, const json_t *spec)
+static void warn_of_pod(struct api_call *call, const json_t *labels, const json_t *pod)
 {
-    mem_auto char *warning = violations(warned(labels), spec);
-    mem_auto char *note = violations(standard_of(labels, LABEL "audit", LABEL "audit-version"), spec);
+    mem_auto char *warning = violations(warned(labels), pod);
+    mem_auto char *note = violations(standard_of(labels, LABEL "audit", LABEL "audit-version"), pod);
     if (warning)
         call_warn(call, "%s", warning);
     if (note)
@@ -125,11 +125,11 @@ int admission_security_pod(struct api_call *call, json_t *pod)
         return 0;
     buf_auto struct buf broken = BUF_INIT;
     struct standard standard = enforced(labels);
-    pod_security_check(&broken, standard.level, spec, true);
+    pod_security_check(&broken, standard.level, pod, true);
     if (broken.len)
         return call_forbidden(call, admission_name(pod), "violates PodSecurity \"%s:%s\": %s",
                               pod_security_name(standard.level), standard.version, buf_str(&broken));
-    warn_of_spec(call, labels, spec);
+    warn_of_pod(call, labels, pod);
     return 0;
 }
 
@@ -138,7 +138,7 @@ int admission_security_template(struct api_call *call, json_t *object)
     const json_t *template = kind_pod_template(call->kind, object);
     json_auto_t *labels = template ? security_labels(call, json_at(template, "spec")) : NULL;
     if (labels)
-        warn_of_spec(call, labels, json_object_get(template, "spec"));
+        warn_of_pod(call, labels, template);
     return 0;
 }
 
@@ -179,7 +179,7 @@ static int check_labels(struct api_call *call, const json_t *namespace, const js
 static void count_pod(json_t *found, const json_t *pod, enum pod_security level)
 {
     buf_auto struct buf broken = BUF_INIT;
-    pod_security_check(&broken, level, json_object_get(pod, "spec"), false);
+    pod_security_check(&broken, level, pod, false);
     if (!broken.len)
         return;
     json_t *entry = json_object_get(found, buf_str(&broken));

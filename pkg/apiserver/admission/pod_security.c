@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "helpers/node_features.h"
+#include "helpers/node_features.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -22,7 +23,7 @@ struct offence {
 };
 
 struct subject {
-    const json_t *spec;
+    const json_t *spec, *annotations;
     json_t *containers; /* of all sorts */
     struct offence offence;
 };
@@ -259,11 +260,33 @@ static bool leaves_seccomp(const json_t *context, struct offence *o)
 
 /* ---- the rules: each returns its name when it is broken, and appends the detail ---- */
 
+/* The kubelet obeys one for any container without the field, also for an ephemeral one that comes later. */
+static json_t *bad_apparmor_annotations(const json_t *annotations)
+{
+    json_t *bad = json_array(), *value;
+    const char *key;
+    json_object_foreach((json_t *)annotations, key, value)
+    {
+        const char *profile = json_string_value(value) ?: "";
+        if (!strncmp(key, NEEDS_APPARMOR_ANNOTATION, strlen(NEEDS_APPARMOR_ANNOTATION)) && *profile &&
+            strcmp(profile, "runtime/default") != 0 &&
+            strncmp(profile, "localhost/", strlen("localhost/")) != 0)
+            json_array_append_new(bad, json_sprintf("%s=\"%s\"", key, profile));
+    }
+    sort_unique(bad);
+    return bad;
+}
+
 static const char *check_apparmor(struct subject *s, struct buf *out)
 {
-    if (!judge_all(s, bad_apparmor))
+    json_auto_t *annotations = bad_apparmor_annotations(s->annotations);
+    bool by_fields = judge_all(s, bad_apparmor);
+    if (!by_fields && !json_array_size(annotations))
         return NULL;
     put_setters(out, &s->offence);
+    if (json_array_size(annotations))
+        buf_printf(out, "%s%s", by_fields ? " and " : "", plural(annotations, "annotation", "annotations"));
+    json_array_extend(s->offence.values, annotations);
     buf_puts(out, " must not set AppArmor profile type to ");
     put_list(out, s->offence.values, "\"");
     return plural(s->offence.values, "forbidden AppArmor profile", "forbidden AppArmor profiles");
@@ -582,9 +605,10 @@ static json_t *all_containers(const json_t *spec)
     return all;
 }
 
-static void check_rule(struct buf *out, size_t rule, const json_t *spec, json_t *containers, bool detail)
+static void check_rule(struct buf *out, size_t rule, const json_t *pod, json_t *containers, bool detail)
 {
-    struct subject subject = {.spec = spec,
+    struct subject subject = {.spec = json_at(pod, "spec"),
+                              .annotations = json_at(pod, "metadata", "annotations"),
                               .containers = containers,
                               .offence = {.containers = json_array(), .values = json_array()}};
     buf_auto struct buf text = BUF_INIT;
@@ -597,11 +621,11 @@ static void check_rule(struct buf *out, size_t rule, const json_t *spec, json_t 
     json_decref(subject.offence.values);
 }
 
-void pod_security_check(struct buf *out, enum pod_security level, const json_t *spec, bool detail)
+void pod_security_check(struct buf *out, enum pod_security level, const json_t *pod, bool detail)
 {
-    json_auto_t *containers = all_containers(spec);
+    json_auto_t *containers = all_containers(json_at(pod, "spec"));
     for (size_t i = 0; i < sizeof(rules) / sizeof(*rules); i++)
         if ((level == POD_SECURITY_BASELINE && rules[i].baseline) ||
             (level == POD_SECURITY_RESTRICTED && rules[i].restricted))
-            check_rule(out, i, spec, containers, detail);
+            check_rule(out, i, pod, containers, detail);
 }

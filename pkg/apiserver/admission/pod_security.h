@@ -20,9 +20,10 @@ bool pod_security_parse(const char *text, enum pod_security *out);
 const char *pod_security_name(enum pod_security level);
 bool pod_security_version_is_valid(const char *text); /* "latest", or "v1.x" */
 
-/* Writes to out, which is empty, which rules of the level a pod's spec breaks, and with detail also by what:
- * `host namespaces (hostNetwork=true), privileged (container "a" must not set …)`. Nothing when it keeps all.
+/* Writes to out, which is empty, which rules of the level a pod or template breaks, and with detail also by
+ * what: `host namespaces (hostNetwork=true), privileged (container "a" must not set …)`. Nothing when it
+ * keeps all.
  */
-void pod_security_check(struct buf *out, enum pod_security level, const json_t *spec, bool detail);
+void pod_security_check(struct buf *out, enum pod_security level, const json_t *pod, bool detail);
 
 #endif

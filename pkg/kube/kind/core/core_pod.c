@@ -298,6 +298,39 @@ static void check_update(struct field_errors *errors, const struct where *at, co
     check_fixed(errors, at, now, before);
 }
 
+#define APPARMOR_ANNOTATION "container.apparmor.security.beta.kubernetes.io/"
+#define MIRROR_ANNOTATION "kubernetes.io/config.mirror"
+
+/* Reports the annotations of `from` that the kubelet obeys, and that `to` lacks, or has with another value.
+ */
+static void check_annotations_kept(struct field_errors *errors, const json_t *from, const json_t *to,
+                                   bool adds)
+{
+    const struct where *metadata = AT(NULL, "metadata"), *at = AT(metadata, "annotations");
+    const char *key;
+    json_t *value;
+    json_object_foreach(json_at(from, "metadata", "annotations"), key, value)
+    {
+        const json_t *other = json_at(to, "metadata", "annotations", key);
+        if (adds ? other != NULL : json_equal(value, other))
+            continue;
+        if (!strncmp(key, APPARMOR_ANNOTATION, strlen(APPARMOR_ANNOTATION)))
+            error_forbidden(errors, AT_KEY(at, key),
+                            adds ? "may not add AppArmor annotations"
+                                 : "may not remove or update AppArmor annotations");
+        else if (!strcmp(key, MIRROR_ANNOTATION))
+            error_forbidden(errors, AT_KEY(at, key),
+                            adds ? "may not add mirror pod annotation"
+                                 : "may not remove or update mirror pod annotation");
+    }
+}
+
+static void check_annotations_update(struct field_errors *errors, const json_t *object, const json_t *old)
+{
+    check_annotations_kept(errors, old, object, false);
+    check_annotations_kept(errors, object, old, true);
+}
+
 static void validate(struct field_errors *errors, const json_t *object, const json_t *old)
 {
     const json_t *spec = json_object_get(object, "spec");
@@ -306,6 +339,7 @@ static void validate(struct field_errors *errors, const json_t *object, const js
     check_image_text(errors, AT(at, "containers"), json_object_get(spec, "containers"));
     check_image_text(errors, AT(at, "initContainers"), json_object_get(spec, "initContainers"));
     if (old) {
+        check_annotations_update(errors, object, old);
         check_update(errors, at, spec, json_object_get(old, "spec"));
         return;
     }
@@ -332,6 +366,7 @@ static void validate_status(struct field_errors *errors, const json_t *object, c
     if (strcmp(json_str_or_empty(object, "spec", "nodeName"), json_str_or_empty(old, "spec", "nodeName")) !=
         0)
         error_forbidden(errors, AT(at, "nodeName"), "may not be changed directly");
+    check_annotations_update(errors, object, old);
 }
 
 /* ---- Ephemeral containers ---- */

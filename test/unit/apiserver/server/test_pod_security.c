@@ -11,7 +11,7 @@
 
 static void check(enum pod_security level, const char *spec, const char *broken)
 {
-    json_t *value = json_loads(spec, 0, NULL);
+    json_t *value = json_pack("{so}", "spec", json_loads(spec, 0, NULL));
     assert_non_null(value);
     buf_auto struct buf out = BUF_INIT;
     pod_security_check(&out, level, value, true);
@@ -165,11 +165,31 @@ static void test_a_namespace_warns(void **state)
     api_fixture_close(&f);
 }
 
+/* It would apply to an ephemeral container of that name. */
+static void test_an_apparmor_annotation(void **state)
+{
+    (void)state;
+    struct api_fixture f;
+    api_fixture_open(&f);
+    label(&f, 200, "\"pod-security.kubernetes.io/enforce\":\"baseline\"");
+    api_fails(&f, 403,
+              "pods \"p\" is forbidden: violates PodSecurity \"baseline:latest\": forbidden AppArmor profile "
+              "(annotation "
+              "must not set AppArmor profile type to "
+              "\"container.apparmor.security.beta.kubernetes.io/debug=\"unconfined\"\")",
+              API_CREATE, "pods", "default", "",
+              "{\"metadata\":{\"name\":\"p\",\"annotations\":{\"container.apparmor.security.beta.kubernetes."
+              "io/debug\":"
+              "\"unconfined\"}},\"spec\":{\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]}}");
+    api_fixture_close(&f);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_baseline),
     cmocka_unit_test(test_restricted),
     cmocka_unit_test(test_a_namespace_refuses),
     cmocka_unit_test(test_a_namespace_warns),
+    cmocka_unit_test(test_an_apparmor_annotation),
 };
 
 UNIT_MAIN(tests)

@@ -345,11 +345,23 @@ static void test_validate_pod_choices(void **state)
     CHECK_ALL(cases);
 }
 
+#define APPARMOR "container.apparmor.security.beta.kubernetes.io/a"
+#define ANNOTATED(pair)                                                   \
+    "{'metadata':{'name':'p','namespace':'default','annotations':{'" pair \
+    "'}},'spec':{'containers':[{'name':'a','image':'b'}]}}"
+
 static void test_validate_pod_updates(void **state)
 {
     (void)state;
     static const struct invalid cases[] = {
         {"Pod", ONE(""), ONE(""), ""},
+        {"Pod", ANNOTATED(APPARMOR "':'unconfined"), ANNOTATED(APPARMOR "':'unconfined"), ""},
+        {"Pod", ANNOTATED(APPARMOR "':'unconfined"), ANNOTATED("a':'b"),
+         "metadata.annotations[" APPARMOR "]: Forbidden: may not add AppArmor annotations"},
+        {"Pod", ANNOTATED("a':'b"), ANNOTATED(APPARMOR "':'runtime/default"),
+         "metadata.annotations[" APPARMOR "]: Forbidden: may not remove or update AppArmor annotations"},
+        {"Pod", ANNOTATED("kubernetes.io/config.mirror':'x"), ANNOTATED("a':'b"),
+         "metadata.annotations[kubernetes.io/config.mirror]: Forbidden: may not add mirror pod annotation"},
         {"Pod", POD("'containers':[{'name':'a','image':'c'}]"), ONE(""), ""},
         {"Pod", POD("'tolerations':[{'operator':'Exists'}],'containers':[{'name':'a','image':'b'}]"), ONE(""),
          ""},
