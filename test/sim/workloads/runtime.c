@@ -409,6 +409,13 @@ void runtime_power_off(const struct sim_node *node)
 
 /* ---- the runtime and its images ---- */
 
+/* Containers write no logs. */
+static int reopen_log(struct cri_runtime *rt, const char *id, struct err *err)
+{
+    (void)rt, (void)id, (void)err;
+    return 0;
+}
+
 static int version(struct cri_runtime *rt, Cri__VersionResponse **out, struct err *err)
 {
     (void)rt, (void)err;
@@ -466,6 +473,7 @@ WRAP(struct cri_runtime *, cri_connect, const char *endpoint)
                                        .remove_container = remove_container,
                                        .list_containers = list_containers,
                                        .list_pod = list_pod,
+                                       .reopen_log = reopen_log,
                                        .container_status = container_status,
                                        .list_images = list_images,
                                        .image_status = image_status,

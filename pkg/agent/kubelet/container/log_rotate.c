@@ -6,12 +6,14 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "kubelet/kubelet_internal.h"
+#include "volume/volume.h"
 #include "kubelet/host_logs.h"
 
 #include <ctype.h>
 #include <dirent.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -49,11 +51,23 @@ static void remove_old(const char *path, int files_max)
     free(entries);
 }
 
+/* The runtime would go on writing to a log that was deleted, where nobody reads or rotates it. The container
+ * may have exited just now, which is no failure. */
+static void replace_deleted(struct kubelet *k, const char *path, const char *id)
+{
+    mem_auto char *dir = mem_strndup(path, (size_t)(strrchr(path, '/') - path));
+    if (!volume_make_dirs(dir, 0755, &(struct err){0}))
+        k->rt->ops->reopen_log(k->rt, id, NULL);
+}
+
 static void rotate(struct kubelet *k, const char *path, const char *id)
 {
     struct stat st;
     struct err err;
-    if (stat(path, &st) != 0 || st.st_size < (k->settings.log_bytes ?: KUBELET_LOG_BYTES))
+    bool exists = !stat(path, &st);
+    if (!exists && errno == ENOENT)
+        replace_deleted(k, path, id);
+    if (!exists || st.st_size < (k->settings.log_bytes ?: KUBELET_LOG_BYTES))
         return;
     char *old mem_auto = mem_printf("%s.%lld", path, (long long)(clock_wall_us() / 1000));
     if (rename(path, old) != 0)
