@@ -207,14 +207,21 @@ int64_t pod_resize_apply(struct kubelet_pod *pod, const json_t *object)
         return resize->retry_us;
     free(resize->failure);
     resize->failure = NULL;
+    bool resizes = false;
     for (size_t i = 0; i < pod->container_count; i++) {
         struct kubelet_container *c = pod->containers[i];
         if (!lags(c))
             continue;
+        resizes = true;
         c->now.outgrown = c->now.outgrown || wants_restart(c, object);
         if (!c->now.outgrown && resize_container(c, &err) && !resize->failure)
             resize->failure = mem_strdup(err.message);
     }
+    json_auto_t *granted = (resizes || resize->failures) && !resize->failure
+                               ? pod_resize_granted(pod, (json_t *)(uintptr_t)object)
+                               : NULL;
+    if (granted && pod_cgroup_set(granted, &err))
+        resize->failure = mem_strdup(err.message);
     if (resize->failure) {
         if (!resize->failures++)
             event_record(pod->kubelet->events, object, EVENT_WARNING, "ResizeError", "%s", resize->failure);

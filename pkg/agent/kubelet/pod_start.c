@@ -275,7 +275,7 @@ static int create_sandbox(struct kubelet_pod *pod, const json_t *object)
     if (rc == 0)
         rc = pod_make_dirs(pod, &err);
     if (rc == 0)
-        rc = pod_cgroup_set(object, &err) ?: pod_cgroup_limit_pids(object, k->settings.pod_pids_max, &err);
+        rc = pod_cgroup_create(object, &err) ?: pod_cgroup_limit_pids(object, k->settings.pod_pids_max, &err);
     if (rc == 0 && json_is_false(json_at(object, "spec", "hostUsers")))
         rc = user_range_take(pod, &err);
     if (rc == 0) {

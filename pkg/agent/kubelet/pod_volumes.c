@@ -106,7 +106,8 @@ void turn_refresh_volumes(struct turn *turn)
         turn_prepare_volumes(turn);
 }
 
-/* A pod that has ended stays for its logs. Its volumes may be needed on another node. */
+/* A pod that has ended stays for its logs. Its volumes may be needed on another node, and the
+ * scheduler has given its memory away. */
 void turn_release_volumes(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
@@ -117,7 +118,9 @@ void turn_release_volumes(struct turn *turn)
     char *dir mem_auto = kubelet_pod_dir(pod);
     if (pod->ended)
         nfs_volume_note_stopped(dir);
-    if (!volume_records_release(pod->kubelet->volume_records, pod->kubelet->csi, pod->uid, dir, &err)) {
+    int rc = pod->ended ? volume_teardown_own(dir, &err) : 0;
+    if (!(volume_records_release(pod->kubelet->volume_records, pod->kubelet->csi, pod->uid, dir, &err)
+              ?: rc)) {
         pod->halted = halting;
         return;
     }

@@ -10,6 +10,7 @@
 #include "cgroup/slice.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "object/pod_resources.h"
 #include "object/quantity.h"
 #include "base/metric.h"
 #include "base/clock.h"
@@ -321,17 +322,66 @@ static void add_overhead(struct pod_limits *limits, const json_t *spec)
         limits->cpu_quota += cpu * POD_CPU_PERIOD_US / 1000;
 }
 
-int pod_cgroup_set(const json_t *pod, struct err *err)
+int64_t pod_memory_limit(const json_t *pod)
 {
-    if (!has_limits(pod))
-        return 0;
-    struct pod_limits limits = pod_limits(json_at(pod, "spec", "resources"), NULL);
-    add_overhead(&limits, json_object_get(pod, "spec"));
+    static const char *const lists[] = {"initContainers", "containers"};
+    const json_t *spec = json_at(pod, "spec");
+    for (size_t l = 0; l < sizeof(lists) / sizeof(*lists); l++)
+        for (size_t i = 0; i < json_array_size(json_at(spec, lists[l])); i++)
+            if (!pod_limit_milli(json_at(json_array_get(json_at(spec, lists[l]), i), "resources"),
+                                 json_at(spec, "resources"), "memory"))
+                return 0;
+    int64_t milli = MAX(pod_resources_total(spec, "limits", "memory"), 0);
+    return milli / 1000 + (milli % 1000 > 0);
+}
+
+/* The files of such a volume outlast the container that wrote them, and its cgroup. */
+static bool limits_memory_volume(const json_t *pod)
+{
+    const json_t *volumes = json_at(pod, "spec", "volumes");
+    for (size_t i = 0; i < json_array_size(volumes); i++)
+        if (!strcmp(json_str_or_empty(json_array_get(volumes, i), "emptyDir", "medium"), "Memory"))
+            return pod_memory_limit(pod) > 0 && pod_cgroup_usable();
+    return false;
+}
+
+static struct pod_limits limits_of_pod(const json_t *pod)
+{
+    const json_t *spec = json_at(pod, "spec");
+    struct pod_limits limits = pod_limits(json_at(spec, "resources"), NULL);
+    if (!has_limits(pod)) {
+        int64_t cpu = between(0, pod_resources_total(spec, "requests", "cpu"), CPU_MILLI_MAX);
+        limits.cpu_shares = between(CPU_SHARES_MIN, cpu * 1024 / 1000, CPU_SHARES_MAX);
+    }
+    if (limits_memory_volume(pod))
+        limits.memory = pod_memory_limit(pod);
+    add_overhead(&limits, spec);
+    return limits;
+}
+
+static int set_limits(const json_t *pod, struct err *err)
+{
+    const struct pod_limits limits = limits_of_pod(pod);
     int64_t began_us = clock_mono_us();
     int rc = (systemd ? set_slice : pod_cgroup_v2() ? set_v2 : set_v1)(pod, &limits, err);
     rc = rc ? rc : set_huge_pages(pod, err);
     metric_observe(&durations, METRIC_LABELS("update"), clock_mono_us() - began_us);
     return rc;
+}
+
+/* pod_cgroup_own looks in the hierarchy of pids. */
+int pod_cgroup_create(const json_t *pod, struct err *err)
+{
+    char *dir mem_auto = NULL;
+    if (!has_limits(pod) && !limits_memory_volume(pod))
+        return 0;
+    int rc = set_limits(pod, err);
+    return rc || systemd || has_limits(pod) ? rc : make_group(pids_hierarchy(), pod, &dir, err);
+}
+
+int pod_cgroup_set(const json_t *pod, struct err *err)
+{
+    return has_limits(pod) || (limits_memory_volume(pod) && pod_cgroup_own(pod)) ? set_limits(pod, err) : 0;
 }
 
 int pod_cgroup_limit_pids(const json_t *pod, int64_t max, struct err *err)

@@ -1,6 +1,7 @@
 /*
  * Converts requests and limits to cgroup values, and manages the cgroup of a pod with pod-level resources
- * (spec.resources) or a limit of processes. Other pods have no cgroup of their own.
+ * (spec.resources), a limit of processes, or a memory limit and a volume in memory. Other pods have no cgroup
+ * of their own.
  */
 #ifndef KATENA_CGROUP_POD_CGROUP_H
 #define KATENA_CGROUP_POD_CGROUP_H
@@ -48,7 +49,12 @@ char *pod_cgroup_find(const char *uid, const char *container_id);
 /* The same, but for one that has none it is the path that it would get. */
 char *pod_cgroup_of_container(const json_t *pod, const char *container_id);
 
-/* Makes the pod's cgroup, if it has one, and sets its limits. */
+/* The bytes of memory that the whole pod may use; 0: it has no limit, or one of its containers has none. */
+int64_t pod_memory_limit(const json_t *pod);
+
+/* Before a sandbox is made: makes the pod's cgroup, if it needs one, and sets its limits. */
+int pod_cgroup_create(const json_t *pod, struct err *err);
+/* Sets the limits again, if it has a cgroup. */
 int pod_cgroup_set(const json_t *pod, struct err *err);
 
 /* Before a sandbox is made: gives the pod a cgroup for at most so many processes and threads, if that is

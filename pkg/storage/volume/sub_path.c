@@ -20,16 +20,15 @@ static int open_below(int root, const char *path)
     return (int)syscall(SYS_openat2, root, path, &how, sizeof(how));
 }
 
-/* Whatever the umask says. It is sticky where its parent is, and its files get the volume's group where those
- * of its parent do. */
-static void open_to_all(int dir, const char *name)
+/* As in Kubernetes it has the mode of the volume, whatever the umask says. */
+static void set_mode(int root, int dir, const char *name)
 {
     int fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return;
     struct stat st;
-    if (fstat(dir, &st) == 0)
-        fchmod(fd, 0777 | (st.st_mode & (S_ISGID | S_ISVTX)));
+    if (fstat(root, &st) == 0)
+        fchmod(fd, st.st_mode & ALLPERMS);
     close(fd);
 }
 
@@ -42,7 +41,7 @@ static void make_below(int root, const char *path)
         char *end = p + strcspn(p, "/"), c = *end;
         *end = '\0';
         if (*p && mkdirat(dir, p, 0777) == 0)
-            open_to_all(dir, p);
+            set_mode(root, dir, p);
         close(dir);
         dir = open_below(root, part);
         *end = c;

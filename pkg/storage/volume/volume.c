@@ -6,6 +6,7 @@
 #include "base/mounts.h"
 #include "base/tree_remove.h"
 #include "cgroup/huge_pages.h"
+#include "cgroup/pod_cgroup.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "cri/runtime.h"
@@ -162,35 +163,70 @@ static int mount_huge_pages(const json_t *pod, const char *medium, const char *p
     return 0;
 }
 
-static int mount_medium(const json_t *pod, const json_t *source, const char *path, struct err *err)
+/* The least of its sizeLimit, the pod's limit and the node's memory; 0: none is known. */
+static int64_t size_in_memory(const struct fields_context *fields, int64_t size_limit)
 {
-    const char *medium = json_str_or_empty(source, "medium"), *size = json_str(source, "sizeLimit");
-    char options[64];
-    int64_t limit;
+    const int64_t bounds[] = {pod_memory_limit(fields->pod), fields->node_memory_bytes};
+    int64_t size = size_limit;
+    for (size_t i = 0; i < sizeof(bounds) / sizeof(*bounds); i++)
+        if (bounds[i] > 0 && (!size || bounds[i] < size))
+            size = bounds[i];
+    return size;
+}
+
+/* It grows with a pod that is resized. If that shrinks, its cgroup is the bound. */
+static int mount_memory(const char *path, const char *options, int64_t size, struct err *err)
+{
+    struct statfs fs;
+    mem_auto char *new_size = mem_printf("size=%lld", (long long)size);
+    if (is_tmpfs(path) && !statfs(path, &fs) && (int64_t)fs.f_blocks * fs.f_bsize < size)
+        mount(NULL, path, NULL, MS_REMOUNT, new_size);
+    return mount_tmpfs(path, options, err);
+}
+
+static int mount_medium(const struct fields_context *fields, const json_t *source, const char *path,
+                        struct err *err)
+{
+    const char *medium = json_str_or_empty(source, "medium"), *limit = json_str(source, "sizeLimit");
+    bool is_memory = !strcmp(medium, "Memory");
+    int64_t group = fs_group(fields->pod), size = 0;
+    buf_auto struct buf options = BUF_INIT;
+    if (!limit || !quantity_value(limit, &size) || size < 0)
+        size = 0;
+    if (is_memory)
+        size = size_in_memory(fields, size);
     /* As in Kubernetes, a tmpfs has the sticky bit. */
-    int len = snprintf(options, sizeof(options), "mode=%s", strcmp(medium, "Memory") ? "0777" : "1777");
-    if (size && quantity_value(size, &limit) && limit > 0)
-        snprintf(options + len, sizeof(options) - (size_t)len, ",size=%lld", (long long)limit);
-    if (strcmp(medium, "Memory") == 0)
-        return mount_tmpfs(path, options, err);
+    buf_printf(&options, "mode=%o", 0777 | (is_memory ? S_ISVTX : 0) | (group >= 0 ? S_ISGID : 0));
+    if (group >= 0)
+        buf_printf(&options, ",gid=%lld", (long long)group);
+    if (size)
+        buf_printf(&options, ",size=%lld", (long long)size);
+    if (is_memory)
+        return mount_memory(path, buf_str(&options), size, err);
     if (strncmp(medium, HUGE_PAGES_MEDIUM, strlen(HUGE_PAGES_MEDIUM)) == 0)
-        return mount_huge_pages(pod, medium, path, options, err);
+        return mount_huge_pages(fields->pod, medium, path, buf_str(&options), err);
     return *medium ? err_set(err, ERR_INVALID, "unknown storage medium \"%s\"", medium) : 0;
+}
+
+/* It appears with its mode and group, so what is different later is the pod's own doing, and stays. No
+ * volume's name has a dot. */
+static int make_empty_dir(const char *path, int64_t group, struct err *err)
+{
+    mem_auto char *fresh = mem_printf("%s.new", path);
+    if (!access(path, F_OK))
+        return 0;
+    int rc = volume_make_dirs(fresh, 0777, err);
+    if (!rc && ((group >= 0 && chown(fresh, (uid_t)-1, (gid_t)group)) ||
+                chmod(fresh, 0777 | (group >= 0 ? S_ISGID : 0)) || rename(fresh, path)))
+        rc = err_set_errno(err, "create %s", path);
+    return rc;
 }
 
 static int setup_empty_dir(const struct volume_context *context, const json_t *volume, const char *path,
                            struct err *err)
 {
-    int64_t group = fs_group(context->fields->pod);
-    int rc = volume_make_dirs(path, 0777, err);
-    if (rc == 0)
-        rc = mount_medium(context->fields->pod, json_object_get(volume, "emptyDir"), path, err);
-    struct stat st;
-    if (rc == 0 && group >= 0 &&
-        (stat(path, &st) != 0 || chown(path, (uid_t)-1, (gid_t)group) != 0 ||
-         chmod(path, 02777 | (st.st_mode & S_ISVTX)) != 0))
-        rc = err_set_errno(err, "set the group of %s", path);
-    return rc;
+    return make_empty_dir(path, fs_group(context->fields->pod), err)
+               ?: mount_medium(context->fields, json_object_get(volume, "emptyDir"), path, err);
 }
 
 /* Secrets, tokens and what is mixed with them stay in memory. *used: bytes of the pod's payloads. */
@@ -359,6 +395,26 @@ int volume_teardown_all(const char *pod_dir, struct err *err)
     if (tree_remove(pod_dir) != 0)
         return err_set_errno(err, "remove %s", pod_dir);
     return 0;
+}
+
+static int teardown_below(const char *pod_dir, const char *parent, const char *name, struct err *err)
+{
+    mem_auto char *path = mem_printf("%s/%s%s", pod_dir, parent, name);
+    if (access(path, F_OK))
+        return 0;
+    umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW);
+    return volume_teardown_all(path, err);
+}
+
+/* A subPath keeps its volume mounted. */
+int volume_teardown_own(const char *pod_dir, struct err *err)
+{
+    int rc =
+        teardown_below(pod_dir, "", "volume-subpaths", err) ?: teardown_below(pod_dir, "", "tokens", err);
+    for (int kind = 0; !rc && kind < UNKNOWN; kind++)
+        if (kinds[kind].directory && !is_linked((enum volume_kind)kind))
+            rc = teardown_below(pod_dir, "volumes/", kinds[kind].directory, err);
+    return rc;
 }
 
 const json_t *volume_named(const json_t *pod, const char *name)

@@ -57,6 +57,9 @@ const char *volume_plugin(const json_t *volume);
 /* Unmounts and removes all below pod_dir. Succeeds when there is nothing. */
 int volume_teardown_all(const char *pod_dir, struct err *err);
 
+/* The same for the volumes that exist only for the pod: emptyDirs, and those with contents from the API. */
+int volume_teardown_own(const char *pod_dir, struct err *err);
+
 /* Adds a container's volumeMounts, in their order, and its volumeDevices. env serves subPathExpr. */
 int volume_mounts(struct pod_mounts *mounts, const json_t *pod, const json_t *container, const char *pod_dir,
                   const json_t *env, struct err *err);

@@ -4,9 +4,11 @@
 #include "base/disk_size.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "object/pod_resources.h"
 #include "object/quantity.h"
 
 #include <string.h>
+#include <sys/stat.h>
 
 /* group: "requests" or "limits". 0: none. */
 static int64_t storage_of(const json_t *container, const char *group)
@@ -18,11 +20,8 @@ static int64_t storage_of(const json_t *container, const char *group)
 
 static int64_t sum_of(const json_t *pod, const char *group)
 {
-    int64_t sum = 0;
-    size_t i;
-    json_t *container;
-    json_array_foreach(json_at(pod, "spec", "containers"), i, container) sum += storage_of(container, group);
-    return sum;
+    int64_t milli = pod_resources_total(json_at(pod, "spec"), group, "ephemeral-storage");
+    return milli > 0 ? milli / 1000 : 0;
 }
 
 /* Of an emptyDir on the disk; one in memory is bounded by its file system. 0: none. */
@@ -59,7 +58,10 @@ char *disk_usage_excess(const struct disk_usage *usage)
             return mem_printf("Usage of EmptyDir volume \"%s\" exceeds the limit \"%s\". ", name,
                               json_str(part, "emptyDir", "sizeLimit"));
     }
-    json_array_foreach(json_at(usage->object, "spec", "containers"), i, part)
+    json_auto_t *containers = json_array();
+    json_array_extend(containers, json_at(usage->object, "spec", "containers"));
+    json_array_extend(containers, json_at(usage->object, "spec", "initContainers"));
+    json_array_foreach(containers, i, part)
     {
         const char *name = json_str_or_empty(part, "name");
         int64_t limit = storage_of(part, "limits");
@@ -84,24 +86,45 @@ static void add_layers(struct disk_usage *usage, const struct kubelet_pod *pod, 
     }
 }
 
-static void add_files(struct disk_usage *usage, const char *pod_dir, const char *log_dir,
-                      const atomic_bool *stop)
+/* Where a pod has files. containerd keeps its resolv.conf and hostname with the sandbox. */
+struct pod_dirs {
+    char *pod, *logs, *sandbox;
+};
+
+static struct pod_dirs dirs_of(const struct kubelet_pod *pod)
+{
+    return (struct pod_dirs){kubelet_pod_dir(pod), kubelet_pod_log_dir(pod),
+                             mem_printf("%s/containerd/root/io.containerd.grpc.v1.cri/sandboxes/%s",
+                                        pod->kubelet->data_dir, pod->sandbox_id ?: "none")};
+}
+
+/* The files that are mounted into its containers beside the volumes: they can write to all of them. */
+static int64_t size_of_mounted_files(const struct pod_dirs *dirs, const atomic_bool *stop)
+{
+    mem_auto char *hosts = mem_printf("%s/etc-hosts", dirs->pod),
+                  *messages = mem_printf("%s/containers", dirs->pod);
+    struct stat st;
+    return (stat(hosts, &st) ? 0 : (int64_t)st.st_blocks * S_BLKSIZE) + disk_size_below(messages, stop) +
+           disk_size_below(dirs->sandbox, stop);
+}
+
+static void add_files(struct disk_usage *usage, const struct pod_dirs *dirs, const atomic_bool *stop)
 {
     const char *name;
     json_t *layer, *volume;
     size_t i;
-    char *volumes mem_auto = mem_printf("%s/volumes", pod_dir);
-    usage->bytes = disk_size_below(volumes, stop);
+    char *volumes mem_auto = mem_printf("%s/volumes", dirs->pod);
+    usage->bytes = disk_size_below(volumes, stop) + size_of_mounted_files(dirs, stop);
     json_array_foreach(json_at(usage->object, "spec", "volumes"), i, volume)
     {
         name = json_str_or_empty(volume, "name");
-        char *path mem_auto = mem_printf("%s/volumes/kubernetes.io~empty-dir/%s", pod_dir, name);
+        char *path mem_auto = mem_printf("%s/volumes/kubernetes.io~empty-dir/%s", dirs->pod, name);
         if (limit_of_volume(volume) > 0)
             json_object_set_new(usage->volumes, name, json_integer(disk_size_below(path, stop)));
     }
     json_object_foreach(usage->containers, name, layer)
     {
-        char *logs mem_auto = mem_printf("%s/%s", log_dir, name);
+        char *logs mem_auto = mem_printf("%s/%s", dirs->logs, name);
         json_integer_set(layer, json_integer_value(layer) + disk_size_below(logs, stop));
         usage->bytes += json_integer_value(layer);
     }
@@ -150,7 +173,7 @@ int disk_usage_measure(struct kubelet *k, bool limited, struct disk_usage **out,
     if (rc)
         return rc;
     pthread_mutex_lock(&k->lock);
-    char **dirs mem_auto = mem_calloc(2 * k->pod_count + 1, sizeof(*dirs));
+    struct pod_dirs *dirs mem_auto = mem_calloc(k->pod_count + 1, sizeof(*dirs));
     *out = mem_calloc(k->pod_count + 1, sizeof(**out));
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
         pthread_mutex_lock(&pod->lock);
@@ -160,17 +183,17 @@ int disk_usage_measure(struct kubelet *k, bool limited, struct disk_usage **out,
             *usage = (struct disk_usage){
                 .object = json_incref(pod->object), .containers = json_object(), .volumes = json_object()};
             add_layers(usage, pod, layers);
-            dirs[2 * *count] = kubelet_pod_dir(pod);
-            dirs[2 * (*count)++ + 1] = kubelet_pod_log_dir(pod);
+            dirs[(*count)++] = dirs_of(pod);
         }
         pthread_mutex_unlock(&pod->lock);
     }
     pthread_mutex_unlock(&k->lock);
     for (size_t i = 0; i < *count; i++) {
         (*out)[i].request = sum_of((*out)[i].object, "requests");
-        add_files(&(*out)[i], dirs[2 * i], dirs[2 * i + 1], &k->stopping);
-        free(dirs[2 * i]);
-        free(dirs[2 * i + 1]);
+        add_files(&(*out)[i], &dirs[i], &k->stopping);
+        free(dirs[i].pod);
+        free(dirs[i].logs);
+        free(dirs[i].sandbox);
     }
     return 0;
 }

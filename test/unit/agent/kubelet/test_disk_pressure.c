@@ -5,6 +5,7 @@
 #include "client/kube.h"
 #include "containerd_fixture.h"
 #include "fake_client.h"
+#include "json_text.h"
 #include "helpers/sleep.h"
 #include "kubelet/eviction/disk_policy.h"
 #include "kubelet/eviction/disk_usage.h"
@@ -96,6 +97,20 @@ static void test_limits(void **state)
     expect_excess("{}", "{\"v\":1025}", 0, "Usage of EmptyDir volume \"v\" exceeds the limit \"1Ki\". ");
     expect_excess("{}", "{}", (3 << 20) + 1,
                   "Pod ephemeral local storage usage exceeds the total limit of containers 3Mi. ");
+}
+
+static void test_the_limit_of_a_sidecar(void **state)
+{
+    (void)state;
+    json_auto_t *pod =
+        jq("{'spec':{'containers':[{'name':'app','resources':{'limits':{'ephemeral-storage':'4Mi'}}}],"
+           "'initContainers':[{'name':'side','restartPolicy':'Always','resources':{'limits':{"
+           "'ephemeral-storage':'1Gi'}}}]}}");
+    json_auto_t *used = json_pack("{si}", "side", 8 << 20);
+    assert_null(disk_usage_excess(&(struct disk_usage){.object = pod, .containers = used, .bytes = 8 << 20}));
+    json_set_int(used, "side", (1 << 30) + 1);
+    mem_auto char *excess = disk_usage_excess(&(struct disk_usage){.object = pod, .containers = used});
+    assert_string_equal(excess, "Container side exceeded its local ephemeral storage limit \"1Gi\". ");
 }
 
 /* A pod whose container writes so many MiB to an emptyDir, and is ready then. */
@@ -372,6 +387,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_soft_thresholds),
         cmocka_unit_test(test_blocks_that_are_kept_back),
         cmocka_unit_test(test_limits),
+        cmocka_unit_test(test_the_limit_of_a_sidecar),
         cmocka_unit_test(test_a_slow_measurement_suspends_no_limit)};
     const struct CMUnitTest real[] = {cmocka_unit_test(test_full_volume), cmocka_unit_test(test_full_disk)};
     if (argc > 1)
