@@ -618,9 +618,9 @@ static inline void host_restart(struct host *h)
 /* NULL: the kubelet has none. */
 static inline struct kubelet_pod *pod_on(const struct host *h)
 {
-    pthread_mutex_lock(&h->kubelet->lock);
+    kubelet_lock(h->kubelet);
     struct kubelet_pod *pod = kubelet_pod_find(h->kubelet, kube_uid(world.pod));
-    pthread_mutex_unlock(&h->kubelet->lock);
+    kubelet_unlock(h->kubelet);
     return pod;
 }
 
@@ -669,9 +669,9 @@ static inline void host_sync(struct host *h)
     }
     bool bound = !strcmp(json_str(world.pod, "spec", "nodeName"), h->name);
     if (!pod_on(h) && (bound || h->has_sandbox)) {
-        pthread_mutex_lock(&h->kubelet->lock);
+        kubelet_lock(h->kubelet);
         kubelet_pod_add(h->kubelet, kube_uid(world.pod), "default", "web");
-        pthread_mutex_unlock(&h->kubelet->lock);
+        kubelet_unlock(h->kubelet);
     }
     if (pod_on(h))
         pod_take_turn(pod_on(h), !stored || kube_deleting(stored));

@@ -28,7 +28,7 @@ static struct admit_refusal decide(struct kubelet_pod *pod, const json_t *object
     json_auto_t *others = json_array();
     size_t i;
     json_t *other;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     json_array_foreach(pods, i, other)
     {
         const struct kubelet_pod *known = kubelet_pod_find(k, kube_uid(other));
@@ -42,7 +42,7 @@ static struct admit_refusal decide(struct kubelet_pod *pod, const json_t *object
                               .pid_pressure = k->pressure[PRESSURE_PIDS]};
     struct admit_refusal refusal = admit_plan(object, &view);
     pod->admitted = !refusal.reason;
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return refusal;
 }
 
@@ -54,7 +54,7 @@ static bool may_fail_now(struct kubelet *k, const json_t *object)
         return false;
     if (!kube_controller(object))
         return true;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     int64_t quiet_us = clock_mono_us() - k->refused_us;
     bool due = quiet_us >= k->refusal_pause_us;
     if (due) {
@@ -62,7 +62,7 @@ static bool may_fail_now(struct kubelet *k, const json_t *object)
         k->refusal_pause_us = pause_us < PAUSE_MAX_US ? pause_us : PAUSE_MAX_US;
         k->refused_us += quiet_us;
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return due;
 }
 

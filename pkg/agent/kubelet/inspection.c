@@ -183,6 +183,7 @@ static void add_throttling(json_t *report, const json_t *pod, const char *id, in
 /* ---- the service ---- */
 
 /* Under both locks: what is needed to inspect the pod without them. */
+REQUIRES(table_lock, pod_locks)
 static json_t *describe_pod(const struct kubelet_pod *pod)
 {
     json_t *logs = json_object(), *running = json_object();
@@ -217,15 +218,15 @@ int kubelet_inspection_serve(void *kubelet, const json_t *question, struct sink 
     struct kubelet *k = kubelet;
     json_auto_t *pods = json_array(), *reports = json_object();
     int64_t until_us = clock_mono_us() + BUDGET_US;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
         bool is_first = !strcmp(pod->namespace, json_str_or_empty(question, "namespace"));
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         if (pod->object)
             json_array_insert_new(pods, is_first ? 0 : json_array_size(pods), describe_pod(pod));
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     for (size_t i = 0; i < json_array_size(pods); i++) {
         const json_t *pod = json_array_get(pods, i);
         json_t *report = json_object_ensure(reports, kube_uid(json_at(pod, "object")));

@@ -60,9 +60,9 @@ char *kubelet_pod_log_dir(const struct kubelet_pod *pod)
 
 json_t *kubelet_pod_object(struct kubelet_pod *pod)
 {
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     json_t *object = json_incref(pod->object);
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
     return object;
 }
 
@@ -86,6 +86,7 @@ struct kubelet_pod *kubelet_pod_add(struct kubelet *k, const char *uid, const ch
     pthread_mutex_init(&pod->lock, NULL);
     task_init(&pod->task, pod_sync, pod_release);
     pod->user_range = user_range_read(pod);
+    suspicion_recall(pod);
     pod->next = k->pods;
     k->pods = pod;
     k->pod_count++;
@@ -99,37 +100,37 @@ bool kubelet_pod_is_namesake(const struct kubelet_pod *a, const struct kubelet_p
 
 void kubelet_pod_unlink(struct kubelet *k, struct kubelet_pod *pod)
 {
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     struct kubelet_pod **at = &k->pods;
     while (*at != pod)
         at = &(*at)->next;
     *at = pod->next;
     k->pod_count--;
     k->pod_removals++;
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
 }
 
 json_t *kubelet_active_pods(struct kubelet *k)
 {
     json_t *objects = json_array();
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         if (!pod->gone && !kube_pod_terminal(pod->object))
             json_array_append_new(objects, json_deep_copy(pod->object));
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return objects;
 }
 
 void kubelet_wake_pods(struct kubelet *k)
 {
     k->wakes++;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next)
         pool_schedule(k->pool, &pod->task, 0);
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
 }
 
 /* A volume may show the object's labels and annotations. */
@@ -141,9 +142,10 @@ static bool metadata_changed(const json_t *before, const json_t *after)
                         json_at(after, "metadata", "annotations")));
 }
 
-/* Under pod->lock. A pod that ends as pods do has a deletionTimestamp. One that vanishes without may have
+/* A pod that ends as pods do has a deletionTimestamp. One that vanishes without may have
  * been deleted by force, or be about to come back from the other side of a cut. One that was evicted as
  * unreachable may have a record. */
+REQUIRES(pod_locks)
 static void note_gone(struct kubelet_pod *pod)
 {
     if (pod->gone || deletion_is_irrevocable(pod->object) || (pod->removed && kube_deleting(pod->object)))
@@ -156,12 +158,11 @@ struct kubelet_pod *kubelet_pod_add_found(struct kubelet *k, const char *uid, co
                                           const char *name)
 {
     struct kubelet_pod *pod = kubelet_pod_add(k, uid, namespace, name);
-    suspicion_recall(pod);
     if (!k->synced)
         return pod;
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     note_gone(pod);
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
     pool_schedule(k->pool, &pod->task, 0);
     return pod;
 }
@@ -173,7 +174,7 @@ static void find_pods_on_disk(struct kubelet *k)
 {
     mem_auto char *path = mem_printf("%s/pods-logs", k->data_dir);
     DIR *logs = opendir(path);
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (const struct dirent *entry; logs && (entry = readdir(logs));) {
         mem_auto char *parts = mem_strdup(entry->d_name);
         char *uid = parts;
@@ -181,7 +182,7 @@ static void find_pods_on_disk(struct kubelet *k)
         if (uid && *uid && *uid != '.' && !kubelet_pod_find(k, uid))
             kubelet_pod_add(k, uid, namespace, name);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     if (logs)
         closedir(logs);
 }
@@ -190,23 +191,27 @@ static void find_pods_on_disk(struct kubelet *k)
 static int find_pods(struct kubelet *k, struct err *err)
 {
     int rc = pleg_relist(k, true, err);
-    if (k->pod_count > 0)
-        log_info("kubelet", "found %zu pods in the container runtime", k->pod_count);
+    kubelet_lock(k);
+    size_t count = k->pod_count;
+    kubelet_unlock(k);
+    if (count > 0)
+        log_info("kubelet", "found %zu pods in the container runtime", count);
     find_pods_on_disk(k);
     return rc;
 }
 
-/* Under k->lock. A restored pod takes the place of its twin in one change, which shows no deletion. */
+/* A restored pod takes the place of its twin in one change, which shows no deletion. */
+REQUIRES(table_lock)
 static void displace_namesakes(struct kubelet *k, const struct kubelet_pod *pod)
 {
     for (struct kubelet_pod *other = k->pods; other; other = other->next) {
         if (!kubelet_pod_is_namesake(pod, other))
             continue;
-        pthread_mutex_lock(&other->lock);
+        pod_lock(other);
         bool displaced = other->object && !other->gone && !other->vanish_due_us;
         if (displaced)
             note_gone(other);
-        pthread_mutex_unlock(&other->lock);
+        pod_unlock(other);
         if (displaced)
             pool_schedule(k->pool, &other->task, 0);
     }
@@ -219,7 +224,7 @@ static void note_stopping(const struct kubelet_pod *pod)
     nfs_volume_note_stopping(dir);
 }
 
-/* Under k->lock. */
+REQUIRES(table_lock)
 static void pod_changed(struct kubelet *k, const json_t *object, bool deleted)
 {
     struct kubelet_pod *pod = kubelet_pod_find(k, kube_uid(object));
@@ -227,7 +232,7 @@ static void pod_changed(struct kubelet *k, const json_t *object, bool deleted)
         return;
     if (!pod)
         pod = kubelet_pod_add(k, kube_uid(object), kube_namespace(object), kube_name(object));
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     bool room = pod_resize_leaves_room(pod->object, object);
     pod->volumes_dirty = pod->volumes_dirty || metadata_changed(pod->object, object);
     bool appears = !deleted && (!pod->object || pod->vanish_due_us);
@@ -238,7 +243,7 @@ static void pod_changed(struct kubelet *k, const json_t *object, bool deleted)
         note_gone(pod);
     else
         pod->gone = false;
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
     if (!deleted && deletion_is_irrevocable(object))
         note_stopping(pod);
     if (appears)
@@ -249,15 +254,16 @@ static void pod_changed(struct kubelet *k, const json_t *object, bool deleted)
 }
 
 /* All pods of the API are known: what else runs has lost its object. */
+REQUIRES(table_lock)
 static void all_known(struct kubelet *k)
 {
     k->synced = true;
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         bool orphan = !pod->object;
         if (orphan)
             note_gone(pod);
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
         if (orphan)
             pool_schedule(k->pool, &pod->task, 0);
     }
@@ -266,14 +272,14 @@ static void all_known(struct kubelet *k)
 static void on_pod(void *arg, enum client_event event, const json_t *object)
 {
     struct kubelet *k = arg;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     if (event == CLIENT_SYNCED)
         all_known(k);
     else
         pod_changed(k, object, event == CLIENT_DELETED);
     if (event == CLIENT_SYNCED || event == CLIENT_DELETED)
         pod_resize_room_changed(k);
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     static_pods_notice(k->static_pods, object);
 }
 
@@ -281,18 +287,18 @@ static void on_config(struct kubelet *k, bool secret, enum client_event event, c
 {
     if (event == CLIENT_SYNCED)
         return;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
         if (strcmp(pod->namespace, kube_namespace(object)) != 0)
             continue;
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         bool uses = pod->object && volume_uses(pod->object, secret, kube_name(object));
         pod->volumes_dirty = pod->volumes_dirty || uses;
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
         if (uses)
             pool_schedule(k->pool, &pod->task, 0);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
 }
 
 static void on_configmap(void *arg, enum client_event event, const json_t *object)
@@ -355,6 +361,7 @@ static const char *choose_host_log_dir(const struct kubelet_options *options)
     return NULL;
 }
 
+UNCHECKED_LOCKS
 static struct kubelet *kubelet_new(const struct kubelet_options *options)
 {
     struct kubelet *k = mem_zalloc(sizeof(*k));
@@ -503,10 +510,10 @@ void kubelet_retire(struct kubelet *k)
     client_watch_stop(k->trust_bundle_watch);
     client_watch_stop(k->node_watch);
     cri_abort(k->rt); /* a stop that waits for a grace period would hold us up */
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next)
         pod_cancel_hooks(pod);
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     images_retire(k->images);
     plugin_calls_abort(k->plugin_calls);
     wakeups_stop(k->wakeups);
@@ -525,6 +532,7 @@ void kubelet_interrupt(struct kubelet *k)
     cri_abort(k->api_rt);
 }
 
+UNCHECKED_LOCKS
 void kubelet_stop(struct kubelet *k)
 {
     if (!k)

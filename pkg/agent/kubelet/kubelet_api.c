@@ -21,15 +21,15 @@
 static bool awaits_first_sync(struct kubelet *k, const char *uid)
 {
     bool awaits = false;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod && !awaits; pod = pod->next) {
         if (uid && strcmp(pod->uid, uid) != 0)
             continue;
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         awaits = pod->has_unread_containers && (pod->object || !k->synced);
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return awaits;
 }
 
@@ -46,11 +46,11 @@ static char *find_container(struct kubelet *k, const json_t *pod_object, const c
 {
     char *id = NULL;
     await_first_sync(k, kube_uid(pod_object));
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     struct kubelet_pod *pod = kubelet_pod_find(k, kube_uid(pod_object));
     struct kubelet_container *c = pod ? pod_container_find(pod, name) : NULL;
     if (c) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         /* While the next run waits for its back-off, the newest has ended and still counts as the current
          * one. */
         const struct kubelet_instance *instance = previous ? &c->last : &c->now;
@@ -59,19 +59,19 @@ static char *find_container(struct kubelet *k, const json_t *pod_object, const c
             *attempt = instance->attempt;
             *state = instance->state;
         }
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return id;
 }
 
 static char *find_sandbox(struct kubelet *k, const json_t *pod_object)
 {
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     struct kubelet_pod *pod = kubelet_pod_find(k, kube_uid(pod_object));
     char *id =
         pod && pod->sandbox_id && pod->sandbox == POD_SANDBOX_READY ? mem_strdup(pod->sandbox_id) : NULL;
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return id;
 }
 
@@ -275,15 +275,15 @@ static int api_pods(void *context, json_t **out, struct err *err)
 {
     struct kubelet *k = context;
     json_auto_t *items = json_array();
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     bool synced = k->synced;
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         if (!pod->gone)
             json_array_append_new(items, json_deep_copy(pod->object));
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     if (!synced)
         return err_set(err, ERR_UNAVAILABLE, "the kubelet has not listed its pods yet");
     *out = json_pack("{ss ss s{} sO}", "kind", "PodList", "apiVersion", "v1", "metadata", "items", items);

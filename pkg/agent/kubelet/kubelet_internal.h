@@ -7,7 +7,8 @@
 struct pod_listing;
 
 /* kubelet.c: the table of pods */
-/* Under k->lock. For a pod that the runtime or the disk has, and the API may not. */
+/* For a pod that the runtime or the disk has, and the API may not. */
+REQUIRES(table_lock)
 struct kubelet_pod *kubelet_pod_add_found(struct kubelet *k, const char *uid, const char *namespace,
                                           const char *name);
 bool kubelet_pod_is_namesake(const struct kubelet_pod *a, const struct kubelet_pod *b); /* not the same */

@@ -9,6 +9,7 @@
 #include <string.h>
 
 /* No other thread uses the table of pods yet. */
+UNCHECKED_LOCKS
 static void pod_found(void *arg, const char *uid, const char *namespace, const char *name)
 {
     if (!kubelet_pod_find(arg, uid))
@@ -19,16 +20,16 @@ static void pod_found(void *arg, const char *uid, const char *namespace, const c
 static void refresh_users(struct kubelet *k, bool (*uses)(const json_t *pod, const json_t *object),
                           const json_t *object)
 {
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         bool concerned = uses(pod->object, object);
         pod->volumes_dirty = pod->volumes_dirty || concerned;
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
         if (concerned)
             pool_schedule(k->pool, &pod->task, 0);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
 }
 
 static bool uses_claim(const json_t *pod, const json_t *claim)

@@ -32,10 +32,10 @@ struct pleg {
 
 /* ---- exit events ---- */
 
-/* Under k->lock. */
+REQUIRES(table_lock)
 static bool note_exit(struct kubelet_pod *pod, const char *id)
 {
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     bool match = pod->sandbox_id && !strcmp(pod->sandbox_id, id);
     for (size_t i = 0; i < pod->container_count; i++)
         match |= pod->containers[i]->now.id && !strcmp(pod->containers[i]->now.id, id);
@@ -43,20 +43,20 @@ static bool note_exit(struct kubelet_pod *pod, const char *id)
         pod->exits = pod->exits ?: json_object();
         json_set_int(pod->exits, id, 0);
     }
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
     return match;
 }
 
 /* False: no pod has it, or its pod is listing it for the first time just now. */
 static bool wake_for_exit(struct kubelet *k, const char *id)
 {
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     struct kubelet_pod *pod = k->pods;
     while (pod && !note_exit(pod, id))
         pod = pod->next;
     if (pod)
         pool_schedule(k->pool, &pod->task, 0);
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return pod != NULL;
 }
 
@@ -68,7 +68,7 @@ int64_t pleg_note_listing(struct kubelet_pod *pod, const struct pod_listing *lis
     json_t *count;
     void *next;
     pod->checksum = listing_checksum(listing);
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     json_object_foreach_safe(pod->exits, next, id, count)
     {
         int64_t listings = json_integer_value(count) + 1;
@@ -78,7 +78,7 @@ int64_t pleg_note_listing(struct kubelet_pod *pod, const struct pod_listing *lis
         else
             fewest = MIN(fewest, listings);
     }
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
     return fewest == INT64_MAX ? 0 : fewest <= 6 ? 5 * MS : fewest <= 12 ? 100 * MS : 1000 * MS;
 }
 
@@ -91,7 +91,8 @@ struct relist {
     bool is_first;     /* no pod has been synced yet */
 };
 
-/* Under k->lock. Returns its pod; NULL: it is none of this node's. */
+/* Returns its pod; NULL: it is none of this node's. */
+REQUIRES(table_lock)
 static struct kubelet_pod *note_item(struct relist *r, Cri__Pair *const *labels, size_t count,
                                      uint64_t checksum)
 {
@@ -108,7 +109,7 @@ static struct kubelet_pod *note_item(struct relist *r, Cri__Pair *const *labels,
     return pod;
 }
 
-/* Under k->lock. */
+REQUIRES(table_lock)
 static void compare(struct relist *r, const struct pod_listing *all)
 {
     struct kubelet *k = r->k;
@@ -139,10 +140,10 @@ int pleg_relist(struct kubelet *k, bool is_first, struct err *err)
                  ?: k->rt->ops->list_containers(k->rt, NULL, &all.containers, err);
     if (rc)
         return rc;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     /* A pod that was removed meanwhile may still be in the lists. */
     compare(&(struct relist){k, checksums, removals == k->pod_removals, is_first}, &all);
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return 0;
 }
 
@@ -150,9 +151,9 @@ static void relist(struct pleg *pleg)
 {
     struct kubelet *k = pleg->k;
     int64_t previous_us = pleg->relisted_us;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     bool empty = k->pod_count == 0;
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     pleg->relisted_us = empty ? 0 : clock_mono_us();
     if (empty)
         return;
@@ -177,14 +178,14 @@ static void follow_clock(struct pleg *pleg)
     struct kubelet *k = pleg->k;
     if (!pleg_clock_moved(&pleg->clock_offset_us, clock_wall_us(), clock_mono_us()))
         return;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         pod->volumes_dirty = true;
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
         pool_schedule(k->pool, &pod->task, 0);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
 }
 
 static bool on_event(void *arg, const char *id)

@@ -31,7 +31,7 @@
 void pod_kill_container(struct kubelet_pod *pod, const json_t *object, struct kubelet_container *c,
                         int64_t grace_s, const char *message)
 {
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     c->killing = true;
     c->kill_began_us = 0;
     free(c->kill_id);
@@ -39,7 +39,7 @@ void pod_kill_container(struct kubelet_pod *pod, const json_t *object, struct ku
     c->kill_id = mem_strdup(c->now.id);
     c->kill_message = mem_strdup(message);
     c->kill_grace_s = grace_s > GRACE_MAX_S ? GRACE_MAX_S : grace_s;
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
     if (object)
         container_event(c, object, EVENT_NORMAL, "Killing", "%s", message);
     pool_schedule(pod->kubelet->pool, &c->kill_task, 0);
@@ -50,10 +50,10 @@ void pod_order_kills(struct kubelet_pod *pod, size_t stop_from)
     for (size_t i = 0; i < pod->container_count; i++) {
         struct kubelet_container *c = pod->containers[i];
         bool waits = c->kind == POD_CONTAINER_SIDECAR && i < stop_from;
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         bool released = c->killing && c->kill_waits && !waits;
         c->kill_waits = waits;
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
         if (released)
             pool_schedule(pod->kubelet->pool, &c->kill_task, 0);
     }
@@ -93,17 +93,17 @@ int pod_end_container(struct kubelet_container *c, const json_t *object, const c
 /* Runs the hook until it has a result. It takes its time out of the grace period. */
 static int begin_kill(struct kubelet_container *c)
 {
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     bool has_begun = c->kill_began_us != 0;
     int64_t grace_s = c->kill_grace_s, began_us = clock_mono_us();
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
     if (has_begun)
         return 0;
     json_auto_t *object = kubelet_pod_object(c->pod);
     int rc = run_pre_stop(c, object, c->kill_id, grace_s);
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     c->kill_began_us = rc ? 0 : began_us;
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
     return rc;
 }
 
@@ -113,17 +113,17 @@ int64_t pod_kill_task(struct task *task)
         (struct kubelet_container *)((char *)task - offsetof(struct kubelet_container, kill_task));
     struct kubelet *k = c->pod->kubelet;
     struct err err;
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     bool is_due = c->killing && !c->killed;
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
     if (!is_due)
         return POOL_NEVER;
     if (begin_kill(c))
         return clock_mono_us() + POD_OBSERVE_RETRY_US;
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     int64_t used_us = clock_mono_us() - c->kill_began_us, grace_s = c->kill_grace_s - used_us / 1000000;
     bool waits = c->kill_waits;
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
     if (waits && grace_s > 0)
         return clock_mono_us() + grace_s * 1000000;
     int rc = pod_stop_container(k, c->kill_id, grace_s, &err);
@@ -131,25 +131,25 @@ int64_t pod_kill_task(struct task *task)
         log_warn("kubelet", "cannot stop container %s of %s/%s: %s", c->name, c->pod->namespace, c->pod->name,
                  err.message);
         int64_t retry_us = clock_mono_us() + 2000000;
-        pthread_mutex_lock(&c->pod->lock);
+        pod_lock(c->pod);
         c->kill_began_us =
             retry_us - used_us; /* it may have had no signal yet, so it keeps its grace period */
-        pthread_mutex_unlock(&c->pod->lock);
+        pod_unlock(c->pod);
         return retry_us;
     }
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     c->killed = true;
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
     pool_schedule(k->pool, &c->pod->task, 0);
     return POOL_NEVER;
 }
 
 void pod_collect_kill(struct kubelet_container *c)
 {
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     if (c->killed)
         c->killing = c->killed = false;
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
 }
 
 int pod_stop_sandbox(struct kubelet *k, const char *id, struct err *err)

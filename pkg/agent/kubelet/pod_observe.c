@@ -111,11 +111,11 @@ static void take_from_status(struct kubelet_container *c, const json_t *object)
     now.image = mem_strdup(json_str(status, "image"));
     now.image_ref = mem_strdup(json_str(status, "imageID"));
     instance_kill_remaining(c->pod, &now);
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     c->now = now;
     if (id_in(last) && last != end && now.attempt)
         c->last = instance_of_terminated(last, id_in(last), now.attempt - 1);
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
 }
 
 /* It stays as ready as the status shows it, so that a restart of katena takes no pod out of its Services. */
@@ -171,10 +171,10 @@ static void take_previous(struct kubelet_container *c, const json_t *object, con
     struct kubelet_instance instance;
     if (read_instance(&instance, c, object, item->id))
         return;
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     instance_clear(&c->last);
     c->last = instance;
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
 }
 
 static bool is_newer(const Cri__Container *item, const struct kubelet_instance *known)

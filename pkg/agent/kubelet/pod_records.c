@@ -54,9 +54,9 @@ static void set_end(struct kubelet_pod *pod, const char *reason, const char *mes
     pod->end_message = mem_strdup(message);
     pod->evicted = !strcmp(reason, POD_REASON_EVICTED);
     pod->fence.ended = !strcmp(reason, POD_REASON_FENCED);
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     pod->clear |= pod->evicted;
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
 }
 
 void pod_record_end(struct kubelet_pod *pod, const char *reason, const char *message)

@@ -107,12 +107,12 @@ static char *addresses_of(const struct kubelet *k, const Cri__PodSandboxNetworkS
 /* Takes the text over. */
 static void take_addresses(struct kubelet_pod *pod, char *ips)
 {
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     free(pod->ip);
     free(pod->ips);
     pod->ips = ips;
     pod->ip = mem_strndup(ips, strcspn(ips, ","));
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
     pod->has_addresses = true;
     pod->sandbox_failures = 0;
 }
@@ -238,10 +238,10 @@ void pod_take_sandbox(struct kubelet_pod *pod, const char *id, uint32_t attempt)
     bool replaces = pod->sandbox_id != NULL;
     for (size_t i = 0; replaces && !migrator_restores(pod) && i < pod->container_count; i++)
         pod->containers[i]->now.former = pod->containers[i]->now.id != NULL;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     free(pod->sandbox_id);
     pod->sandbox_id = mem_strdup(id);
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     pod->sandbox_attempt = attempt;
     pod->has_addresses = false;
     if (pod->observed)

@@ -122,6 +122,7 @@ static json_t *current_state(const struct kubelet_container *c, const struct pod
     return waiting_state(c, pod_has_init);
 }
 
+REQUIRES(pod_locks)
 static bool container_ready(const struct kubelet_container *c)
 {
     if (c->kind == POD_CONTAINER_EPHEMERAL)
@@ -168,6 +169,7 @@ static void add_mounts(json_t *status, const struct kubelet_container *c, const 
     }
 }
 
+REQUIRES(pod_locks)
 static json_t *container_status(const struct kubelet_container *c, const struct pod_status_context *context,
                                 bool pod_has_init)
 {
@@ -323,6 +325,7 @@ static void add_restarting(json_t *conditions, const struct kubelet_pod *pod,
         add_condition(conditions, context, type, false, NULL, NULL);
 }
 
+REQUIRES(pod_locks)
 static void list_names(struct buf *out, const struct kubelet_pod *pod, bool init)
 {
     for (size_t i = 0; i < pod->container_count; i++) {
@@ -356,6 +359,7 @@ static bool gates_open(struct buf *message, const struct pod_status_context *con
     return message->len == 0;
 }
 
+REQUIRES(pod_locks)
 static json_t *pod_conditions(const struct kubelet_pod *pod, const struct pod_status_context *context,
                               const char *phase)
 {
@@ -437,6 +441,7 @@ static bool any_container_made(const struct kubelet_pod *pod)
 
 /* A pod that its node has ended before any container was made has no statuses of containers, as one that
  * Kubernetes' kubelet rejects: kubectl would show their state in the place of the pod's reason. */
+REQUIRES(pod_locks)
 static void add_containers(json_t *status, const struct kubelet_pod *pod,
                            const struct pod_status_context *context)
 {

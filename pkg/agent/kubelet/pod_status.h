@@ -15,6 +15,7 @@ struct pod_status_context {
 };
 
 /* A new status object: phase, conditions, container states, addresses. */
+REQUIRES(pod_locks)
 json_t *pod_status(const struct kubelet_pod *pod, const struct pod_status_context *context);
 
 /* Whether the status that the API has says all that ours says (times of conditions aside). */

@@ -70,9 +70,9 @@ static json_t *status_now(const struct turn *turn, const struct pod_plan *plan)
                                          .over = plan->over,
                                          .deleting = turn_deleting(turn),
                                          .now_us = clock_wall_us()};
-    pthread_mutex_lock(&turn->pod->lock);
+    pod_lock(turn->pod);
     json_t *status = pod_status(turn->pod, &context);
-    pthread_mutex_unlock(&turn->pod->lock);
+    pod_unlock(turn->pod);
     return status;
 }
 

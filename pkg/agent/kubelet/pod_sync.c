@@ -87,11 +87,11 @@ static void add_container(struct kubelet_pod *pod, const json_t *spec, enum pod_
         c->probes[k].kind = (enum probe_kind)k;
         task_init(&c->probes[k].task, probe_task, NULL);
     }
-    pthread_mutex_lock(&pod->kubelet->lock);
+    kubelet_lock(pod->kubelet);
     pod->containers =
         mem_reallocarray(pod->containers, pod->container_count + 1, sizeof(struct kubelet_container *));
     pod->containers[pod->container_count++] = c;
-    pthread_mutex_unlock(&pod->kubelet->lock);
+    kubelet_unlock(pod->kubelet);
 }
 
 void pod_containers_add(struct kubelet_pod *pod, const json_t *object)
@@ -214,11 +214,11 @@ static void view_container(struct pod_plan_container *out, struct kubelet_contai
         .retry_us = pod_image_may_have_come(c) ? 0 : c->retry_us};
     if (!c->now.slept) /* after a sleep the pod's policy applies, which is Always */
         restart_policy_own(out, pod_container_spec(object, c));
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     out->started = c->started;
     out->unhealthy = c->unhealthy;
     out->killing = c->killing;
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
 }
 
 static void end_pod(struct turn *turn, const char *type, const char *reason, const char *message)
@@ -233,7 +233,7 @@ static void end_pod(struct turn *turn, const char *type, const char *reason, con
 static bool take_orders(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     char *eviction mem_auto = pod->eviction;
     pod->eviction = NULL;
     bool evicted = eviction && !pod->ended && !turn_deleting(turn);
@@ -241,7 +241,7 @@ static bool take_orders(struct turn *turn)
     if (evicted)
         pod->evicted_grace_s = pod->eviction_grace_s;
     bool clear = pod->clear;
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
     if (evicted)
         end_pod(turn, EVENT_WARNING, POD_REASON_EVICTED, eviction);
     return clear;
@@ -258,10 +258,10 @@ static bool take_halt(struct turn *turn)
         restart_policy_of(turn->object) != POD_RESTART_ALWAYS)
         end_pod(turn, EVENT_WARNING, "Terminated",
                 "Pod was terminated in response to imminent node shutdown.");
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     for (size_t i = 0; i < pod->container_count; i++)
         pod->containers[i]->ready = false;
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
     return true;
 }
 
@@ -364,7 +364,9 @@ static void kill_container(struct turn *turn, const struct pod_action *action)
     char message[320];
     const char *init = c->kind == POD_CONTAINER_INIT ? "Init container" : "Container";
     if (action->reason == POD_KILL_UNHEALTHY) {
+        pod_lock(c->pod);
         enum probe_kind kind = c->started ? PROBE_LIVENESS : PROBE_STARTUP;
+        pod_unlock(c->pod);
         const json_t *spec = pod_container_spec(turn->object, c);
         grace = json_int_or(grace, spec, kind == PROBE_LIVENESS ? "livenessProbe" : "startupProbe",
                             "terminationGracePeriodSeconds");
@@ -479,12 +481,12 @@ static void hurry_kills(struct turn *turn)
     int64_t grace = kill_grace(turn);
     for (size_t i = 0; i < pod->container_count; i++) {
         struct kubelet_container *c = pod->containers[i];
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         bool hurry = c->killing && c->kill_grace_s > grace && grace <= 1;
         if (hurry)
             c->kill_grace_s = grace;
         char *id = hurry ? mem_strdup(c->kill_id) : NULL;
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
         if (id)
             pod_stop_container(pod->kubelet, id, 0, NULL);
         free(id);
@@ -669,7 +671,7 @@ static void look_for_vanished(struct kubelet_pod *pod, int64_t due_us, int64_t *
     bool there = rc == 0, gone = rc == ERR_NOT_FOUND;
     if (there)
         pod->suspicion.absent_us = 0;
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     *again_us = gone || there ? 0 : clock_mono_us() + VANISH_US;
     if (pod->vanish_due_us == due_us) { /* else the watch knows better */
         pod->vanish_due_us = *again_us;
@@ -679,7 +681,7 @@ static void look_for_vanished(struct kubelet_pod *pod, int64_t due_us, int64_t *
             pod->object = json_incref(object);
         }
     }
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
 }
 
 /* A pod that only the runtime knows: its object was deleted while no kubelet watched. */
@@ -724,16 +726,16 @@ int64_t pod_sync(struct task *task)
     struct kubelet_pod *pod = (struct kubelet_pod *)((char *)task - offsetof(struct kubelet_pod, task));
     struct turn turn = {.pod = pod, .wake_us = INT64_MAX};
     bool unwatched = migrator_unwatched(pod);
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     if (unwatched && !pod->gone)
         pod->vanish_due_us = clock_mono_us();
     int64_t vanish_due_us = pod->vanish_due_us, look_us;
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
     look_for_vanished(pod, vanish_due_us, &look_us);
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     turn.object = json_incref(pod->object);
     turn.gone = pod->gone;
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
     if (!turn.object)
         return turn.gone ? remove_orphan(pod) : await_object(pod, look_us);
     if (awaits_merge(&turn)) {
@@ -779,6 +781,7 @@ int64_t pod_sync(struct task *task)
     return clock_mono_us() + (delay > 0 ? delay : 0);
 }
 
+UNCHECKED_LOCKS
 void pod_release(struct task *task)
 {
     struct kubelet_pod *pod = (struct kubelet_pod *)((char *)task - offsetof(struct kubelet_pod, task));

@@ -32,9 +32,9 @@ static inline bool turn_deleting(const struct turn *turn)
  * object returns. */
 static inline bool kubelet_pod_has_vanished(struct kubelet_pod *pod)
 {
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     bool vanished = pod->vanish_due_us != 0;
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
     return vanished;
 }
 

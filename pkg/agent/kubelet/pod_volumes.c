@@ -95,10 +95,10 @@ bool turn_prepare_volumes(struct turn *turn)
 void turn_refresh_volumes(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     bool dirty = pod->volumes_dirty;
     pod->volumes_dirty = false;
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
     bool due = pod->volumes_due_us && clock_wall_us() >= pod->volumes_due_us;
     /* A volume that has failed has not said when it is due. */
     bool failed = pod->volume_failures && !kube_deleting(turn->object);

@@ -55,6 +55,7 @@ static bool has_to_try(const struct kubelet_pod *pod)
     return pod->resize.deferred && pod->resize.tried != pod->kubelet->room_changes;
 }
 
+REQUIRES(table_lock)
 static void wake_waiting(struct kubelet *k)
 {
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next)
@@ -62,6 +63,7 @@ static void wake_waiting(struct kubelet *k)
             pool_schedule(k->pool, &pod->task, 0);
 }
 
+REQUIRES(table_lock)
 void pod_resize_room_changed(struct kubelet *k)
 {
     k->room_changed_us = clock_mono_us();
@@ -74,14 +76,14 @@ static bool is_preceded(struct kubelet_pod *pod)
 {
     struct kubelet *k = pod->kubelet;
     bool found = false;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     json_auto_t *own = kubelet_pod_object(pod);
     for (struct kubelet_pod *other = k->pods; other && !found; other = other->next) {
         json_auto_t *object = has_to_try(other) ? kubelet_pod_object(other) : NULL;
         found = object && !kube_deleting(object) && !kube_pod_terminal(object) &&
                 pod_resize_precedes(object, own);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return found;
 }
 
@@ -101,7 +103,7 @@ void pod_resize_tried(struct kubelet_pod *pod, unsigned room_changes)
 {
     struct kubelet *k = pod->kubelet;
     pod->resize.tried = room_changes;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     wake_waiting(k);
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
 }

@@ -4,11 +4,13 @@
  *
  * Threads: the runtime state in a pod (marked "task") belongs to the pod's task, which runs on one thread at
  * a time; what others touch is under pod->lock. The table of pods is under kubelet->lock. Order of locks:
- * kubelet->lock, then pod->lock. No call to the API or the runtime is made under a lock.
+ * kubelet->lock, then pod->lock. clang checks the members that are marked. No call to the API or the runtime
+ * is made under a lock.
  */
 #ifndef KATENA_KUBELET_STATE_H
 #define KATENA_KUBELET_STATE_H
 
+#include "base/lock_class.h"
 #include "base/metric.h"
 #include "base/thread_pool.h"
 #include "base/watchdog.h"
@@ -38,6 +40,11 @@
 #define VANISH_US INT64_C(2000000) /* an object that vanished is looked for once more after so long */
 #define ANNOTATION_RESTARTS "io.kubernetes.container.restartCount"
 #define ANNOTATION_POD_RESTARTS "io.katena.pod.restartCount"
+
+LOCK_CLASS(table_lock); /* kubelet->lock */
+LOCK_CLASS(pod_locks);
+#define UNDER_TABLE_LOCK GUARDED_BY(table_lock)
+#define UNDER_POD_LOCK GUARDED_BY(pod_locks)
 
 struct kubelet_pod;
 struct kubelet_container;
@@ -76,12 +83,12 @@ struct kubelet_probe {
     struct task task;
     struct kubelet_container *container;
     enum probe_kind kind;
-    /* under pod->lock: */
-    bool active;      /* the container runs and the probe applies */
-    uint32_t attempt; /* of the instance that is probed */
-    int successes, failures;
-    int64_t first_us; /* not before: the start of the instance plus initialDelaySeconds, monotonic */
-    uint64_t results[PROBE_RESULTS]; /* of all instances, as is the next */
+    bool active UNDER_POD_LOCK;      /* the container runs and the probe applies */
+    uint32_t attempt UNDER_POD_LOCK; /* of the instance that is probed */
+    int successes UNDER_POD_LOCK, failures UNDER_POD_LOCK;
+    /* Not before: the start of the instance plus initialDelaySeconds, monotonic. */
+    int64_t first_us UNDER_POD_LOCK;
+    uint64_t results[PROBE_RESULTS] UNDER_POD_LOCK; /* of all instances, as is the next */
     struct metric_histogram durations;
 };
 
@@ -117,18 +124,18 @@ struct kubelet_container {
     bool in_post_start;    /* the result of that hook has not been collected yet */
     bool hook_failed;      /* so the instance has to be stopped */
     atomic_bool cancelled; /* its hooks and probes end: the instance has exited, or the kubelet stops */
-    /* under pod->lock: */
-    enum post_start post_start;
-    char *post_start_error;
+    /* shared: */
+    enum post_start post_start UNDER_POD_LOCK;
+    char *post_start_error UNDER_POD_LOCK;
     struct task post_start_task;
-    bool started, ready, unhealthy;
-    bool killing;
-    bool killed;        /* kill_task is done, and the next listing shows that */
-    char *kill_id;      /* what kill_task stops */
-    char *kill_message; /* for the event */
-    int64_t kill_grace_s;
-    int64_t kill_began_us; /* when its preStop hook began; monotonic, 0: not yet */
-    bool kill_waits;       /* for the containers that have to stop before it */
+    bool started UNDER_POD_LOCK, ready UNDER_POD_LOCK, unhealthy UNDER_POD_LOCK;
+    bool killing UNDER_POD_LOCK;
+    bool killed UNDER_POD_LOCK; /* kill_task is done, and the next listing shows that */
+    char *kill_id;              /* what kill_task stops */
+    char *kill_message;         /* for the event */
+    int64_t kill_grace_s UNDER_POD_LOCK;
+    int64_t kill_began_us UNDER_POD_LOCK; /* when its preStop hook began; monotonic, 0: not yet */
+    bool kill_waits UNDER_POD_LOCK;       /* for the containers that have to stop before it */
     struct task kill_task;
     struct kubelet_probe probes[PROBE_KINDS];
 };
@@ -162,21 +169,22 @@ struct pod_sleep {
 struct kubelet_pod {
     struct task task;
     struct kubelet *kubelet;
-    struct kubelet_pod *next; /* in the table */
+    struct kubelet_pod *next UNDER_TABLE_LOCK; /* in the table */
     char *uid, *name, *namespace;
     int64_t seen_us; /* when it was added to the table; monotonic */
     pthread_mutex_t lock;
-    /* under lock: */
-    json_t *object; /* the newest from the API; NULL: known only from the runtime */
-    bool gone;      /* the API object is deleted */
+    /* shared: */
+    json_t *object UNDER_POD_LOCK; /* the newest from the API; NULL: known only from the runtime */
+    bool gone UNDER_POD_LOCK;      /* the API object is deleted */
     /* When to look whether the object, which was not deleted as pods are, is really gone; monotonic, 0: it is
      * there. While two parts of a cut cluster become one, an object may be away for a moment. */
-    int64_t vanish_due_us;
-    bool volumes_dirty;       /* a config map or secret changed, or the clock moved */
-    char *eviction;           /* why the pod has to go; NULL: it may stay */
-    int64_t eviction_grace_s; /* the most that it gets then; 0: a second */
-    bool clear;               /* nothing of the ended pod is to stay on the disk */
-    json_t *exits; /* by the ID in an exit event: how many listings have not shown it yet; may be NULL */
+    int64_t vanish_due_us UNDER_POD_LOCK;
+    bool volumes_dirty UNDER_POD_LOCK;       /* a config map or secret changed, or the clock moved */
+    char *eviction UNDER_POD_LOCK;           /* why the pod has to go; NULL: it may stay */
+    int64_t eviction_grace_s UNDER_POD_LOCK; /* the most that it gets then; 0: a second */
+    bool clear UNDER_POD_LOCK;               /* nothing of the ended pod is to stay on the disk */
+    /* By the ID in an exit event: how many listings have not shown it yet. May be NULL. */
+    json_t *exits UNDER_POD_LOCK;
     _Atomic uint64_t checksum;         /* of the last listing */
     atomic_bool has_unread_containers; /* the runtime has some, and the pod has not been synced yet */
     /* task: */
@@ -257,11 +265,11 @@ struct kubelet {
     uint8_t seal_key[ENCRYPTED_ENV_KEY_SIZE];
     pthread_mutex_t lock;
     struct watchdog_probe probe; /* of the lock; its holders also take those of the pods and of the pool */
-    struct kubelet_pod *pods;
-    size_t pod_count;
-    atomic_uint pod_removals;             /* from the table */
-    int64_t refused_us, refusal_pause_us; /* see admit.c */
-    bool synced;                          /* all pods of the API have been seen once */
+    struct kubelet_pod *pods UNDER_TABLE_LOCK;
+    size_t pod_count UNDER_TABLE_LOCK;
+    atomic_uint pod_removals;                                               /* from the table */
+    int64_t refused_us UNDER_TABLE_LOCK, refusal_pause_us UNDER_TABLE_LOCK; /* see admit.c */
+    bool synced UNDER_TABLE_LOCK; /* all pods of the API have been seen once */
     struct client_watch *watch, *configmap_watch, *secret_watch, *trust_bundle_watch, *node_watch;
     atomic_uint room_changes;        /* how often pods may have left room; see pod_resize.h */
     _Atomic int64_t room_changed_us; /* monotonic */
@@ -290,15 +298,15 @@ struct kubelet {
     char *victim;                     /* pressure task: the uid of the pod that it evicted last, … */
     int64_t victim_us;                /* … and when */
     atomic_bool pressure[PRESSURE_KINDS];
-    struct images *images;           /* image/images.h */
-    atomic_bool started;             /* kubelet_start has returned */
-    struct image_watch *image_watch; /* NULL: none */
-    _Atomic uint64_t image_changes;  /* counts imports and removals */
-    json_t *images_used;             /* under lock: id to when it was last needed, wall clock */
-    json_t *images_seen;             /* the disk's task: id to when it was first seen, monotonic clock */
-    json_t *images_told;   /* under lock: the ids of those that the Node was last told of, as members */
-    char *snapshotter;     /* NULL: images cannot be volumes */
-    struct task node_task; /* registers the node again */
+    struct images *images;                /* image/images.h */
+    atomic_bool started;                  /* kubelet_start has returned */
+    struct image_watch *image_watch;      /* NULL: none */
+    _Atomic uint64_t image_changes;       /* counts imports and removals */
+    json_t *images_used UNDER_TABLE_LOCK; /* id to when it was last needed, wall clock */
+    json_t *images_seen;                  /* the disk's task: id to when it was first seen, monotonic clock */
+    json_t *images_told UNDER_TABLE_LOCK; /* the ids of those that the Node was last told of, as members */
+    char *snapshotter;                    /* NULL: images cannot be volumes */
+    struct task node_task;                /* registers the node again */
     pthread_t pleg_thread;
     bool pleg_running;
     atomic_bool stopping;
@@ -320,7 +328,28 @@ struct kubelet {
     bool read_only_trees; /* the runtime can mount them */
 };
 
-struct kubelet_pod *kubelet_pod_find(struct kubelet *k, const char *uid); /* under k->lock */
+ACQUIRES(table_lock) EXCLUDES(pod_locks) static inline void kubelet_lock(struct kubelet *k)
+{
+    pthread_mutex_lock(&k->lock);
+}
+
+RELEASES(table_lock) static inline void kubelet_unlock(struct kubelet *k)
+{
+    pthread_mutex_unlock(&k->lock);
+}
+
+ACQUIRES(pod_locks) static inline void pod_lock(struct kubelet_pod *pod)
+{
+    pthread_mutex_lock(&pod->lock);
+}
+
+RELEASES(pod_locks) static inline void pod_unlock(struct kubelet_pod *pod)
+{
+    pthread_mutex_unlock(&pod->lock);
+}
+
+REQUIRES(table_lock) struct kubelet_pod *kubelet_pod_find(struct kubelet *k, const char *uid);
+REQUIRES(table_lock)
 struct kubelet_pod *kubelet_pod_add(struct kubelet *k, const char *uid, const char *namespace,
                                     const char *name);
 json_t *kubelet_pod_object(struct kubelet_pod *pod);             /* a new reference; NULL: none */

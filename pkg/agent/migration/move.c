@@ -24,13 +24,13 @@ int moves_start(struct kubelet *k, const struct kubelet_options *options, struct
     int rc = move_records_load(moves, err);
     const char *uid;
     json_t *record;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     json_object_foreach(moves->records, uid, record)
     {
         if (!move_at_rest(move_side_of(record).state) && !kubelet_pod_find(k, uid))
             kubelet_pod_add(k, uid, json_str_or_empty(record, "namespace"), json_str_or_empty(record, "pod"));
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     if (!rc)
         move_serve(moves);
     return rc;

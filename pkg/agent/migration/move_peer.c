@@ -9,9 +9,9 @@
 /* Whether all that an earlier stay of the pod has left is gone. */
 static bool has_room(struct kubelet *k, const char *uid)
 {
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     bool room = k->synced && !k->stopping && !kubelet_pod_find(k, uid);
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return room;
 }
 
@@ -32,11 +32,11 @@ static bool take_offer(struct moves *moves, const char *uid, const json_t *offer
     json_auto_t *record = move_record_new(move, "from", attempt);
     if (move_record_put(moves, uid, record, MOVE_PREPARING, &err))
         return false;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     struct kubelet_pod *pod =
         kubelet_pod_find(k, uid) ?: kubelet_pod_add(k, uid, kube_namespace(move), json_str(record, "pod"));
     pool_schedule(k->pool, &pod->task, 0);
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return true;
 }
 

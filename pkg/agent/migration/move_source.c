@@ -30,11 +30,11 @@ static const char *saved_id(const struct kubelet_container *c)
 static int describe_running(struct kubelet_container *c, json_t *facts, struct err *err)
 {
     struct kubelet *k = c->pod->kubelet;
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     bool runs = c->now.state == POD_STATE_RUNNING && !c->killing && !c->in_post_start;
     json_object_set_new(facts, "ready", json_boolean(c->ready));
     json_object_set_new(facts, "started", json_boolean(c->started));
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
     if (move_mode(c->pod) == MOVE_RESTART)
         return 0;
     if (!runs)
@@ -331,10 +331,10 @@ static int renew(struct kubelet_container *c, const json_t *object, struct err *
     for (size_t i = 0; i < 2; i++)
         if (ids[i] && k->rt->ops->remove_container(k->rt, ids[i], err) && err->code != ERR_NOT_FOUND)
             return err->code;
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     instance_clear(&c->last);
     instance_clear(&c->now);
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
     return 0;
 }
 

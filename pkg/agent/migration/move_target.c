@@ -80,7 +80,7 @@ int move_prepare(struct kubelet_pod *pod, const json_t *object, struct err *err)
 
 void move_inherit(struct kubelet_pod *pod)
 {
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     for (size_t i = 0; i < pod->container_count; i++) {
         struct kubelet_container *c = pod->containers[i];
         const json_t *facts = move_facts(c), *ended = json_at(facts, "ended");
@@ -96,7 +96,7 @@ void move_inherit(struct kubelet_pod *pod)
                                                .started_us = json_int_or(0, ended, "from"),
                                                .finished_us = json_int_or(0, ended, "until")};
     }
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
 }
 
 bool move_has_moved(const struct kubelet_container *c, const char *id)

@@ -32,9 +32,9 @@ static int run_exec(struct kubelet *k, const json_t *command, const char *id, in
 static int run_http(const struct kubelet_container *c, const json_t *spec, const json_t *action,
                     int64_t limit_s, struct err *err)
 {
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     mem_auto char *ip = mem_strdup(c->pod->ip);
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
     if (!ip && !*json_str_or_empty(action, "host"))
         return err_set(err, ERR_INTERNAL, "the pod has no address");
     https_answer_auto struct https_answer answer = {0};
@@ -71,9 +71,9 @@ int hook_run(const struct kubelet_container *c, const json_t *spec, const json_t
 void hook_begin_post_start(struct kubelet_container *c)
 {
     c->in_post_start = true;
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     c->post_start = POST_START_RUNNING;
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
     pool_schedule(c->pod->kubelet->pool, &c->post_start_task, 0);
 }
 
@@ -86,28 +86,28 @@ int64_t hook_post_start_task(struct task *task)
     json_auto_t *object = kubelet_pod_object(pod);
     const json_t *spec = pod_container_spec(object, c);
     struct err err;
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     mem_auto char *id = mem_strdup(c->now.id);
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
     int rc = id ? hook_run(c, spec, json_at(spec, "lifecycle", "postStart"), id, 0, &err) : 0;
     bool failed = rc && rc != ERR_UNAVAILABLE;
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     c->post_start = failed ? POST_START_FAILED : POST_START_SUCCEEDED;
     c->post_start_error = failed ? mem_strdup(err.message) : NULL;
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
     pool_schedule(pod->kubelet->pool, &pod->task, 0);
     return POOL_NEVER;
 }
 
 void hook_collect_post_start(struct kubelet_container *c, const json_t *object)
 {
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     bool is_done = c->post_start > POST_START_RUNNING;
     mem_auto char *error = c->post_start_error;
     c->post_start_error = NULL;
     if (is_done)
         c->post_start = POST_START_NONE;
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
     if (!is_done)
         return;
     c->in_post_start = false;

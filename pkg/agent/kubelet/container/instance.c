@@ -149,12 +149,12 @@ int instance_refresh(struct kubelet_container *c)
     Cri__ContainerStatusResponse *response = NULL;
     enum pod_container_state before = c->now.state;
     int rc = k->rt->ops->container_status(k->rt, c->now.id, &response, NULL);
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     if (rc == 0 && response->status)
         instance_from_status(&c->now, response->status);
     else if (rc == ERR_NOT_FOUND)
         instance_set_lost(&c->now);
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
     cri_free(response);
     if (c->now.state == POD_STATE_EXITED && before != POD_STATE_EXITED)
         note_exit(c);
@@ -168,12 +168,12 @@ void container_take_instance(struct kubelet_container *c, struct kubelet_instanc
     bool shifts = c->now.id && c->now.state != POD_STATE_CREATED, drops_last = shifts && c->last.id;
     uint32_t dropped_attempt = c->last.attempt;
     probe_container_ended(c);
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     instance_clear(shifts ? &c->last : &c->now);
     if (shifts)
         c->last = c->now;
     c->now = instance;
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
     c->hook_failed = false;
     c->cancelled = false;
     if (k->stopping)

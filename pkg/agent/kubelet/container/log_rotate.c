@@ -111,10 +111,10 @@ static size_t list_running(struct kubelet *k, struct running_log **out)
 {
     size_t count = 0;
     *out = NULL;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
         char *dir mem_auto = kubelet_pod_log_dir(pod);
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         for (size_t i = 0; i < pod->container_count; i++) {
             const struct kubelet_container *c = pod->containers[i];
             if (!c->now.id || c->now.state != POD_STATE_RUNNING)
@@ -123,9 +123,9 @@ static size_t list_running(struct kubelet *k, struct running_log **out)
             (*out)[count++] = (struct running_log){mem_printf("%s/%s/%u.log", dir, c->name, c->now.attempt),
                                                    mem_strdup(c->now.id)};
         }
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return count;
 }
 

@@ -43,12 +43,12 @@ static void wake_pod(struct kubelet_pod *pod)
 static void probe_container_schedule(struct kubelet_container *c)
 {
     int64_t due_us[PROBE_KINDS];
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     for (int kind = 0; kind < PROBE_KINDS; kind++) {
         const struct kubelet_probe *probe = &c->probes[kind];
         due_us[kind] = probe->active && (kind == PROBE_STARTUP || c->started) ? probe->first_us : POOL_NEVER;
     }
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
     for (int kind = 0; kind < PROBE_KINDS; kind++)
         if (due_us[kind] != POOL_NEVER)
             pool_schedule(c->pod->kubelet->pool, &c->probes[kind].task, due_us[kind]);
@@ -57,7 +57,7 @@ static void probe_container_schedule(struct kubelet_container *c)
 void probe_container_resumed(struct kubelet_container *c, const json_t *spec, struct probe_history history)
 {
     int64_t now = clock_mono_us();
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     c->started = history.started || !json_object_get(spec, members[PROBE_STARTUP]);
     c->ready = history.ready || !json_object_get(spec, members[PROBE_READINESS]);
     c->unhealthy = false;
@@ -70,17 +70,17 @@ void probe_container_resumed(struct kubelet_container *c, const json_t *spec, st
         probe->successes = probe->failures = 0;
         probe->first_us = now + MAX(delay_us - history.ran_us, 0);
     }
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
     probe_container_schedule(c);
 }
 
 void probe_container_ended(struct kubelet_container *c)
 {
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     c->started = c->ready = c->unhealthy = false;
     for (int kind = 0; kind < PROBE_KINDS; kind++)
         c->probes[kind].active = false;
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
 }
 
 char *probe_output(const Cri__ExecSyncResponse *response)
@@ -187,7 +187,8 @@ static enum verdict probe_with_retries(struct kubelet_probe *probe, const json_t
     return verdict;
 }
 
-/* Takes one result in; returns whether the pod has to look. Under pod->lock. */
+/* Takes one result in; returns whether the pod has to look. */
+REQUIRES(pod_locks)
 static bool record(struct kubelet_probe *probe, const json_t *definition, bool success)
 {
     struct kubelet_container *c = probe->container;
@@ -225,8 +226,8 @@ struct probe_view {
     int64_t first_us;
 };
 
-/* A container that is ending is not ended again, but may say that it takes no more requests. Under pod->lock.
- */
+/* A container that is ending is not ended again, but may say that it takes no more requests.  */
+REQUIRES(pod_locks)
 static bool is_heeded(const struct kubelet_probe *probe)
 {
     return probe->active && (!probe->container->killing || probe->kind == PROBE_READINESS);
@@ -236,13 +237,13 @@ static bool view_take(struct probe_view *view, struct kubelet_probe *probe)
 {
     struct kubelet_container *c = probe->container;
     struct kubelet_pod *pod = c->pod;
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     bool wanted = is_heeded(probe) && pod->object && pod->ip && c->now.id &&
                   probe->attempt == c->now.attempt && (probe->kind == PROBE_STARTUP || c->started);
     if (wanted)
         *view = (struct probe_view){json_incref(pod->object), mem_strdup(c->now.id), mem_strdup(pod->ip),
                                     probe->attempt, probe->first_us};
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
     return wanted;
 }
 
@@ -296,7 +297,7 @@ static int64_t run_probe(struct kubelet_probe *probe, const struct probe_view *v
     bool early = verdict >= SICK && too_early(view, definition, start);
     bool excused = verdict >= SICK && (c->cancelled || is_frozen(view));
     bool changed = false, current, active;
-    pthread_mutex_lock(&c->pod->lock);
+    pod_lock(c->pod);
     current = is_heeded(probe) && view->attempt == probe->attempt && !excused;
     if (current && !early && verdict != UNKNOWN)
         changed = record(probe, definition, verdict != SICK);
@@ -307,7 +308,7 @@ static int64_t run_probe(struct kubelet_probe *probe, const struct probe_view *v
         metric_histogram_add(&probe->durations, clock_mono_us() - start);
     }
     active = probe->active;
-    pthread_mutex_unlock(&c->pod->lock);
+    pod_unlock(c->pod);
     if (current && verdict != HEALTHY && !early)
         report(probe, view->object, verdict, &err);
     if (changed)

@@ -47,7 +47,7 @@ static int write_range(const struct kubelet_pod *pod, int range, struct err *err
     return rc;
 }
 
-/* Under k->lock. */
+REQUIRES(table_lock)
 static bool is_taken(const struct kubelet *k, int range)
 {
     for (const struct kubelet_pod *pod = k->pods; pod; pod = pod->next)
@@ -72,12 +72,12 @@ int user_range_take(struct kubelet_pod *pod, struct err *err)
     struct kubelet *k = pod->kubelet;
     if (pod->user_range)
         return open_way(pod, err);
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     int range = RANGE_FIRST;
     while (range < RANGES && is_taken(k, range))
         range++;
     pod->user_range = range;
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     int rc = write_range(pod, range, err);
     if (rc)
         pod->user_range = 0;

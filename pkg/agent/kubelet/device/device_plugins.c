@@ -209,11 +209,13 @@ struct devices *devices_new(struct kubelet *k)
     mem_auto char *path = saved_path(d);
     json_auto_t *saved = json_load_file(path, 0, NULL);
     json_array_foreach(json_object_get(saved, "resources"), i, item) ensure_plugin(d, json_or_empty_(item));
+    kubelet_lock(k);
     json_array_foreach(json_object_get(saved, "grants"), i, item)
     {
         if (kubelet_pod_find(k, json_str_or_empty(item, "pod")))
             json_array_append(d->grants, item);
     }
+    kubelet_unlock(k);
     return d;
 }
 

@@ -149,9 +149,9 @@ static int release_strays(struct dra *dra, struct err *err)
     for (size_t i = 0; i < json_array_size(records); i++) {
         const json_t *record = json_array_get(records, i);
         json_auto_t *driver = dra__driver(dra, json_str_or_empty(record, "driver"));
-        pthread_mutex_lock(&k->lock);
+        kubelet_lock(k);
         bool stray = k->synced && !kubelet_pod_find(k, json_str_or_empty(record, "pod"));
-        pthread_mutex_unlock(&k->lock);
+        kubelet_unlock(k);
         if (stray && driver)
             rc = dra_release(dra, json_str_or_empty(record, "pod"), err) ?: rc;
     }
@@ -180,15 +180,15 @@ static void on_claim(void *arg, enum client_event event, const json_t *claim)
 {
     struct kubelet *k = arg;
     (void)event;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         bool concerned = !strcmp(pod->namespace, kube_namespace(claim)) && dra_entries(pod->object);
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
         if (concerned)
             pool_schedule(k->pool, &pod->task, 0);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
 }
 
 void dra__watch_claims(struct dra *dra)

@@ -164,17 +164,17 @@ void kubelet_evict(struct kubelet *k, const json_t *object, char *message)
 
 void kubelet_evict_for_pressure(struct kubelet *k, const json_t *object, char *message, bool is_soft)
 {
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     struct kubelet_pod *pod = kubelet_pod_find(k, kube_uid(object));
     if (pod) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         free(pod->eviction);
         pod->eviction = mem_strdup(message);
         pod->eviction_grace_s = is_soft ? k->settings.soft_pod_grace_s : 0;
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
         pool_schedule(k->pool, &pod->task, 0);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     free(message);
 }
 
@@ -207,13 +207,13 @@ static void enforce_limits(struct kubelet *k)
     struct disk_usage *usages;
     size_t count;
     bool any = false;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod && !any; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         any = pod->object && disk_usage_is_limited(pod->object);
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     int64_t start_us = clock_mono_us();
     if (!any || start_us < k->measure_due_us || disk_usage_measure(k, true, &usages, &count, &err))
         return;
@@ -230,17 +230,17 @@ static void enforce_limits(struct kubelet *k)
 static bool clear_ended(struct kubelet *k)
 {
     bool found = false;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         bool wanted = pod->object && kube_pod_terminal(pod->object) && !pod->clear;
         pod->clear = pod->clear || wanted;
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
         found = found || wanted;
         if (wanted)
             pool_schedule(k->pool, &pod->task, 0);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return found;
 }
 

@@ -172,11 +172,11 @@ int disk_usage_measure(struct kubelet *k, bool limited, struct disk_usage **out,
     *count = 0;
     if (rc)
         return rc;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     struct pod_dirs *dirs mem_auto = mem_calloc(k->pod_count + 1, sizeof(*dirs));
     *out = mem_calloc(k->pod_count + 1, sizeof(**out));
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         if (pod->object && pod->sandbox == POD_SANDBOX_READY &&
             (!limited || disk_usage_is_limited(pod->object))) {
             struct disk_usage *usage = &(*out)[*count];
@@ -185,9 +185,9 @@ int disk_usage_measure(struct kubelet *k, bool limited, struct disk_usage **out,
             add_layers(usage, pod, layers);
             dirs[(*count)++] = dirs_of(pod);
         }
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     for (size_t i = 0; i < *count; i++) {
         (*out)[i].request = sum_of((*out)[i].object, "requests");
         add_files(&(*out)[i], &dirs[i], &k->stopping);

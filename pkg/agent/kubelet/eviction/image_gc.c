@@ -24,18 +24,18 @@
 
 void image_used(struct kubelet *k, const char *id)
 {
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     json_object_set_new(k->images_used, id, json_integer(clock_wall_us()));
     if (!json_object_get(k->images_told, id)) /* somebody has imported it */
         pool_schedule(k->pool, &k->node_task, 0);
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
 }
 
 static int64_t last_use(struct kubelet *k, const char *id)
 {
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     int64_t us = json_int_or(0, k->images_used, id);
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return us;
 }
 
@@ -173,9 +173,9 @@ int image_collect(struct kubelet *k, enum image_scope scope, bool (*enough)(stru
     while (rc == 0 && !enough(k) && (image = oldest(k, images, used, kept))) {
         rc = k->rt->ops->remove_image(k->rt, image->id, &err);
         json_object_set_new(used, image->id, json_true()); /* done with */
-        pthread_mutex_lock(&k->lock);
+        kubelet_lock(k);
         json_object_del(k->images_used, image->id);
-        pthread_mutex_unlock(&k->lock);
+        kubelet_unlock(k);
         if (rc == 0 && ++removed)
             report_removal(k, image, on_demand);
     }

@@ -63,8 +63,9 @@ void kubelet_check_pressure(struct kubelet *k)
 
 /* ---- who goes ---- */
 
-/* Under both locks. memory: of containers, by their ids; NULL: it is about processes, of which none are
+/* memory: of containers, by their ids; NULL: it is about processes, of which none are
  * requested. */
+REQUIRES(pod_locks)
 static int64_t beyond_request(const struct kubelet_pod *pod, const json_t *memory)
 {
     json_auto_t *granted = pod_sized(pod->object, POD_SIZE_GRANTED);
@@ -83,9 +84,9 @@ static json_t *find_worst(struct kubelet *k, const json_t *memory)
 {
     json_t *worst = NULL;
     int64_t beyond = 0;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         bool runs = pod->object && kube_pod_active(pod->object) && pod->sandbox == POD_SANDBOX_READY &&
                     !pod->clear && !pod->eviction;
         struct pressure_rank rank = {pod->object, runs ? beyond_request(pod, memory) : 0};
@@ -94,9 +95,9 @@ static json_t *find_worst(struct kubelet *k, const json_t *memory)
             worst = json_incref(pod->object);
             beyond = rank.beyond;
         }
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return worst;
 }
 
@@ -138,10 +139,10 @@ static void evict_worst(struct kubelet *k, enum pressure_kind kind, const struct
 static bool has_to_wait(struct kubelet *k, const struct supply *supply)
 {
     int64_t patience_us = VICTIM_PATIENCE_US + (is_soft(supply) ? k->settings.soft_pod_grace_s * 1000000 : 0);
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     const struct kubelet_pod *victim = k->victim ? kubelet_pod_find(k, k->victim) : NULL;
     bool waits = !k->synced || (victim && !victim->removed && clock_mono_us() - k->victim_us < patience_us);
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return waits;
 }
 

@@ -144,7 +144,7 @@ static struct subject *add_subject(struct subjects *all, const char *const label
     return subject;
 }
 
-/* Under both locks. */
+REQUIRES(table_lock, pod_locks)
 static void add_pod(struct subjects *all, const struct kubelet_pod *pod)
 {
     if (!pod->object || !pod->sandbox_id || pod->sandbox != POD_SANDBOX_READY)
@@ -168,13 +168,13 @@ static void add_pod(struct subjects *all, const struct kubelet_pod *pod)
 
 static void add_pods(struct subjects *all, struct kubelet *k)
 {
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         add_pod(all, pod);
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
 }
 
 /* ---- reading them ---- */

@@ -87,7 +87,7 @@ static void count_volumes(json_t *counts, const json_t *pod)
     }
 }
 
-/* Under both locks. */
+REQUIRES(table_lock, pod_locks)
 static void count_pod(struct counts *counts, const struct kubelet_pod *pod)
 {
     if (pod->removed)
@@ -118,13 +118,13 @@ static void put_counts(struct kubelet *k, struct buf *out)
         [POD_STATE_CREATED] = "created", [POD_STATE_RUNNING] = "running", [POD_STATE_EXITED] = "exited"};
     json_auto_t *desired = json_object(), *actual = json_object();
     struct counts counts = {.desired = desired, .actual = actual};
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         count_pod(&counts, pod);
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     metric_put_header(out, &running_pods);
     metric_put(out, &running_pods, NULL, counts.pods);
     metric_put_header(out, &running_containers);

@@ -10,6 +10,7 @@ static const struct metric totals =
 static const struct metric durations =
     METRIC("prober_probe_duration_seconds", "histogram", PROBE, "Duration of the probes of a container.");
 
+REQUIRES(pod_locks)
 static void put_probe(struct buf *of_totals, struct buf *of_durations, const struct kubelet_probe *probe)
 {
     static const char *const types[PROBE_KINDS] = {"Startup", "Liveness", "Readiness"};
@@ -36,15 +37,15 @@ void probe_metrics_put(struct kubelet *k, struct buf *out)
     buf_auto struct buf of_durations = BUF_INIT;
     metric_put_header(out, &totals);
     metric_put_header(&of_durations, &durations);
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         bool exists = !pod->gone && !pod->vanish_due_us; /* else another pod may have its name */
         for (size_t i = 0; exists && i < pod->container_count; i++)
             for (size_t kind = 0; kind < PROBE_KINDS; kind++)
                 put_probe(out, &of_durations, &pod->containers[i]->probes[kind]);
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     buf_append(out, of_durations.data, of_durations.len);
 }

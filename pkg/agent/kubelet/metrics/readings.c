@@ -26,7 +26,8 @@ static void read_host(struct readings *all, const struct kubelet *k)
     }
 }
 
-/* Under both locks. The sandbox comes first. */
+/* The sandbox comes first. */
+REQUIRES(table_lock, pod_locks)
 static void add_pod(struct readings *all, const struct kubelet_pod *pod)
 {
     if (!pod->object || !pod->sandbox_id || pod->sandbox != POD_SANDBOX_READY)
@@ -47,13 +48,13 @@ void kubelet_take_readings(void *kubelet, struct readings *out)
     struct kubelet *k = kubelet;
     *out = (struct readings){.wall_us = clock_wall_us(), .mono_us = clock_mono_us()};
     read_host(out, k);
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         add_pod(out, pod);
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     for (struct reading *r = out->items + 1; r < out->items + out->count; r++) {
         if (r->pod == r[-1].pod)
             reading_of_container(r, "", k->cgroup2);

@@ -39,11 +39,11 @@ struct volume_stats {
 static json_t *measure(struct kubelet *k)
 {
     json_auto_t *pods = json_array();
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next)
         if (pod->sandbox == POD_SANDBOX_READY)
             json_array_append_new(pods, kubelet_pod_object(pod));
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     json_t *claims = json_object();
     size_t i, j;
     const json_t *pod, *volume;

@@ -45,13 +45,13 @@ int64_t kubelet_note_stall(struct task *task)
 static bool any_pod_waits(struct kubelet *k)
 {
     bool waits = false;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod && !waits; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         waits = pod->object && !strcmp(json_str_or_empty(pod->object, "status", "phase"), "Pending");
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return waits;
 }
 

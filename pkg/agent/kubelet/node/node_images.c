@@ -54,9 +54,9 @@ json_t *kubelet_node_images(struct kubelet *k, struct err *err)
                                                   (json_int_t)image->size));
     }
     cri_free(all);
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     json_decref(k->images_told);
     k->images_told = ids;
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return list;
 }

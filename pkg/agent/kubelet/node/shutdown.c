@@ -78,13 +78,13 @@ int64_t shutdown_deadline_us(const struct kubelet *k, const json_t *pod)
 static size_t count_halting(struct kubelet *k)
 {
     size_t count = 0;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         count += (pod->object ? shutdown_deadline_us(k, pod->object) != 0 : !k->synced) && !pod->halted;
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return count;
 }
 

@@ -147,7 +147,8 @@ static json_t *metrics_new(const char *kind, json_t *metadata)
                      metadata, "timestamp", now, "window", "1s");
 }
 
-/* Under pod->lock. NULL for a pod none of whose containers was there at both readings. */
+/* NULL for a pod none of whose containers was there at both readings. */
+REQUIRES(pod_locks)
 static json_t *pod_metrics(const struct kubelet_pod *pod, const struct reading *before,
                            const struct reading *after)
 {
@@ -181,15 +182,15 @@ static json_t *pod_metrics(const struct kubelet_pod *pod, const struct reading *
 static json_t *all_pods(struct kubelet *k, const struct reading *before, const struct reading *after)
 {
     json_t *pods = json_array();
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
-        pthread_mutex_lock(&pod->lock);
+        pod_lock(pod);
         json_t *metrics = pod->object ? pod_metrics(pod, before, after) : NULL;
-        pthread_mutex_unlock(&pod->lock);
+        pod_unlock(pod);
         if (metrics)
             json_array_append_new(pods, metrics);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return pods;
 }
 

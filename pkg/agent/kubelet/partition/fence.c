@@ -146,7 +146,7 @@ static bool visit_pods(struct fence *f, bool wake)
     struct kubelet *k = f->kubelet;
     struct err err;
     json_t *left = json_object();
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     pthread_mutex_lock(&f->lock);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next) {
         if (json_object_get(f->pods, pod->uid))
@@ -154,7 +154,7 @@ static bool visit_pods(struct fence *f, bool wake)
         if (wake)
             pool_schedule(k->pool, &pod->task, 0);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     bool had = json_object_size(f->pods), has = json_object_size(left);
     json_decref(f->pods);
     f->pods = left;

@@ -103,10 +103,10 @@ int suspicion_find_absent(struct kubelet_pod *pod, const json_t *other)
         pod->suspicion.absent_us = 0;
     if (rc)
         return rc;
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     if (!pod->object)
         pod->object = json_incref(removed);
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
     if (!pod->suspicion.absent_us)
         pod->suspicion.absent_us = clock_mono_us();
     return 0;
@@ -163,10 +163,10 @@ static void give_up(struct turn *turn)
     pod->suspicion.given_up = true;
     if (!pod->suspicion.absent_us)
         return;
-    pthread_mutex_lock(&pod->lock);
+    pod_lock(pod);
     turn->gone = pod->gone = pod->gone || pod->vanish_due_us; /* else the watch has just brought it back */
     pod->vanish_due_us = 0;
-    pthread_mutex_unlock(&pod->lock);
+    pod_unlock(pod);
 }
 
 static void take_back(struct turn *turn, bool restores)
@@ -272,14 +272,14 @@ bool suspicion_blocks(struct kubelet_pod *pod, const json_t *object)
         return false;
     if ((!pod->move && kubelet_pod_has_vanished(pod)) || may_be_surplus(pod, object))
         return true;
-    pthread_mutex_lock(&k->lock);
+    kubelet_lock(k);
     for (struct kubelet_pod *other = k->pods; other && !blocked; other = other->next) {
         if (!kubelet_pod_is_namesake(pod, other) || other->sandbox != POD_SANDBOX_READY)
             continue;
-        pthread_mutex_lock(&other->lock);
+        pod_lock(other);
         blocked = !other->gone && (other->vanish_due_us || !other->object);
-        pthread_mutex_unlock(&other->lock);
+        pod_unlock(other);
     }
-    pthread_mutex_unlock(&k->lock);
+    kubelet_unlock(k);
     return blocked;
 }
