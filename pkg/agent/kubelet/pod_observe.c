@@ -14,6 +14,7 @@
 #include "kubelet/migrator.h"
 #include "kubelet/pod_listing.h"
 #include "kubelet/pod_records.h"
+#include "kubelet/restart_policy.h"
 #include "kubelet/shim_groups.h"
 
 #include <string.h>
@@ -92,6 +93,20 @@ static uint32_t last_attempt(const struct kubelet_container *c)
     }
 }
 
+/* For a previous instance that the runtime has lost. */
+static void take_last_from_status(struct kubelet_container *c, const json_t *object)
+{
+    const json_t *status = find_status(c, object), *last = json_at(status, "lastState", "terminated");
+    const char *id = id_in(last);
+    if (!id || !c->now.attempt || is_same(id, c->now.id))
+        return;
+    struct kubelet_instance instance = instance_of_terminated(last, id, c->now.attempt - 1);
+    instance.former = true;
+    pod_lock(c->pod);
+    c->last = instance;
+    pod_unlock(c->pod);
+}
+
 /* For a container of which the runtime has lost all instances. */
 static void take_from_status(struct kubelet_container *c, const json_t *object)
 {
@@ -106,16 +121,15 @@ static void take_from_status(struct kubelet_container *c, const json_t *object)
         now.started_us = kube_time(json_str_or_empty(status, "state", "running", "startedAt"));
         instance_set_lost(&now);
     }
-    now.former = c->pod->sandbox != POD_SANDBOX_READY;
+    /* Only with Never can a ready sandbox not be a new one, in which the init containers have yet to run. */
+    now.former = c->pod->sandbox != POD_SANDBOX_READY || restart_policy_of(object) != POD_RESTART_NEVER;
     now.interrupted = pod_has_interrupted(c, id);
     now.image = mem_strdup(json_str(status, "image"));
     now.image_ref = mem_strdup(json_str(status, "imageID"));
-    instance_kill_remaining(c->pod, &now);
     pod_lock(c->pod);
     c->now = now;
-    if (id_in(last) && last != end && now.attempt)
-        c->last = instance_of_terminated(last, id_in(last), now.attempt - 1);
     pod_unlock(c->pod);
+    take_last_from_status(c, object);
 }
 
 /* It stays as ready as the status shows it, so that a restart of katena takes no pod out of its Services. */
@@ -208,6 +222,8 @@ static int observe_container(struct kubelet_container *c, const json_t *object,
         take_previous(c, object, listed.previous);
     if (!listed.newest && !c->now.id)
         take_from_status(c, object);
+    else if (!c->last.id && !listed.previous)
+        take_last_from_status(c, object);
     note_sandbox(&c->now, c->pod, listing);
     note_sandbox(&c->last, c->pod, listing);
     return rc;

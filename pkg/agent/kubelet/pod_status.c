@@ -117,7 +117,8 @@ static json_t *current_state(const struct kubelet_container *c, const struct pod
     if (c->now.state == POD_STATE_EXITED && !(waits && will_restart(c, context)))
         return terminated_state(&c->now);
     bool is_unstarted = c->now.state == POD_STATE_NONE || c->now.state == POD_STATE_CREATED;
-    if (is_unstarted && (c->pod->end_reason || (context->deleting && has_ended(c->pod, context))))
+    bool is_given_up = (context->deleting || c->now.id) && has_ended(c->pod, context);
+    if (is_unstarted && (c->pod->end_reason || is_given_up))
         return never_made_state(c->pod);
     return waiting_state(c, pod_has_init);
 }

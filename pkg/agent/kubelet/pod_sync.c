@@ -419,10 +419,16 @@ static bool create_sandbox(struct turn *turn)
     return false;
 }
 
+/* A listing may still show it as ready afterwards. */
 static bool stop_sandbox(struct turn *turn, const char *id)
 {
     struct kubelet_pod *pod = turn->pod;
     struct err err;
+    if (turn->has_stopped_sandbox) {
+        turn_wake(turn, clock_wall_us() + SECOND / 4);
+        return false;
+    }
+    turn->has_stopped_sandbox = true;
     if (!pod_stop_sandbox(pod->kubelet, id, &err) || err.code == ERR_NOT_FOUND)
         return true;
     log_warn("kubelet", "stop sandbox of %s/%s: %s", pod->namespace, pod->name, err.message);

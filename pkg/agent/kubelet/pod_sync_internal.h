@@ -9,7 +9,7 @@
 struct turn {
     struct kubelet_pod *pod;
     json_t *object; /* a reference of its own; a write puts its answer here */
-    bool gone;
+    bool gone, has_stopped_sandbox;
     bool is_stale;   /* the runtime has not answered, so the pod has its last known state */
     bool held;       /* the API has the pod evicted, or not at all: see pod_suspicion.h */
     int64_t wake_us; /* wall clock */
