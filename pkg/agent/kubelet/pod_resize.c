@@ -217,7 +217,7 @@ int64_t pod_resize_apply(struct kubelet_pod *pod, const json_t *object)
         if (!c->now.outgrown && resize_container(c, &err) && !resize->failure)
             resize->failure = mem_strdup(err.message);
     }
-    json_auto_t *granted = (resizes || resize->failures) && !resize->failure
+    json_auto_t *granted = (resizes || resize->failures) && !pod_resize_in_progress(pod)
                                ? pod_resize_granted(pod, (json_t *)(uintptr_t)object)
                                : NULL;
     if (granted && pod_cgroup_set(granted, &err))

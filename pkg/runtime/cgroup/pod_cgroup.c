@@ -4,6 +4,7 @@
  */
 #include "cgroup/pod_cgroup.h"
 
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "cgroup/huge_pages.h"
@@ -345,6 +346,18 @@ static bool limits_memory_volume(const json_t *pod)
     return false;
 }
 
+/* 0: it has no cgroup yet. */
+static int64_t memory_in_use(const json_t *pod)
+{
+    mem_auto char *own = own_path(kube_uid(pod), systemd);
+    mem_auto char *path = pod_cgroup_v2() ? mem_printf(MOUNT "%s/memory.current", own)
+                                          : mem_printf(MOUNT "/memory%s/memory.usage_in_bytes", own);
+    buf_auto struct buf text = BUF_INIT;
+    return file_read(&text, path, NULL) ? 0 : strtoll(buf_str(&text), NULL, 10);
+}
+
+/* A pod that is resized keeps its higher limit while it uses more than the new one. The kernel would kill it.
+ */
 static struct pod_limits limits_of_pod(const json_t *pod)
 {
     const json_t *spec = json_at(pod, "spec");
@@ -353,7 +366,7 @@ static struct pod_limits limits_of_pod(const json_t *pod)
         int64_t cpu = between(0, pod_resources_total(spec, "requests", "cpu"), CPU_MILLI_MAX);
         limits.cpu_shares = between(CPU_SHARES_MIN, cpu * 1024 / 1000, CPU_SHARES_MAX);
     }
-    if (limits_memory_volume(pod))
+    if (limits_memory_volume(pod) && memory_in_use(pod) < pod_memory_limit(pod))
         limits.memory = pod_memory_limit(pod);
     add_overhead(&limits, spec);
     return limits;

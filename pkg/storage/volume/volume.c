@@ -179,8 +179,9 @@ static int mount_memory(const char *path, const char *options, int64_t size, str
 {
     struct statfs fs;
     mem_auto char *new_size = mem_printf("size=%lld", (long long)size);
-    if (is_tmpfs(path) && !statfs(path, &fs) && (int64_t)fs.f_blocks * fs.f_bsize < size)
-        mount(NULL, path, NULL, MS_REMOUNT, new_size);
+    bool is_small = is_tmpfs(path) && !statfs(path, &fs) && (int64_t)fs.f_blocks * fs.f_bsize < size;
+    if (is_small && mounts_has(path) && !mounts_tmpfs(path, MS_REMOUNT, new_size))
+        return err_set_errno(err, "resize tmpfs at %s", path);
     return mount_tmpfs(path, options, err);
 }
 

@@ -56,8 +56,12 @@ static void remove_old(const char *path, int files_max)
 static void replace_deleted(struct kubelet *k, const char *path, const char *id)
 {
     mem_auto char *dir = mem_strndup(path, (size_t)(strrchr(path, '/') - path));
-    if (!volume_make_dirs(dir, 0755, &(struct err){0}))
-        k->rt->ops->reopen_log(k->rt, id, NULL);
+    if (volume_make_dirs(dir, 0755, &(struct err){0}) ||
+        k->rt->ops->reopen_log(k->rt, id, NULL) != ERR_NOT_FOUND)
+        return;
+    rmdir(dir); /* its pod has been removed meanwhile */
+    *strrchr(dir, '/') = '\0';
+    rmdir(dir);
 }
 
 static void rotate(struct kubelet *k, const char *path, const char *id)

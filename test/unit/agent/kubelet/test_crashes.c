@@ -388,11 +388,13 @@ static void lose_job(void)
 
 static void lose_server(void)
 {
-    create_pod("'initContainers':[{" CONTAINER("init", "exit") "}],'containers':[{" CONTAINER("app", "serve") "}]");
+    create_pod(
+        "'initContainers':[{" CONTAINER("init", "exit") "}],'containers':[{" CONTAINER("app", "serve") "}]");
     json_decref(await(is_ready));
     restart_after(empty_runtime);
     json_auto_t *pod = await(is_ready_again);
-    assert_string_equal(json_str_or_empty(app_status(pod), "lastState", "terminated", "reason"), "ContainerStatusUnknown");
+    assert_string_equal(json_str_or_empty(app_status(pod), "lastState", "terminated", "reason"),
+                        "ContainerStatusUnknown");
     expect_log("start init, start app, start init, start app, ");
 }
 

@@ -106,15 +106,8 @@ static void test_a_completed_pod_has_no_volumes(void **state)
     remove_pod("done");
 }
 
-static void test_the_limits_of_containers_bound_a_volume_in_memory(void **state)
+static void expect_bound(int64_t bytes)
 {
-    (void)state;
-    if (!pod_cgroup_usable())
-        skip();
-    create_pod("bound",
-               "{" VOLUMES ",'containers':[{" MOUNTS ",'resources':{'limits':{'memory':'32Mi'}}," SHELL(
-                   "c", "trap exit TERM; sleep 1000 & wait") "}]}");
-    wait_for("bound", 30, "True", ready);
     json_auto_t *pod = get_pod("bound");
     mem_auto char *volume = volume_path("bound", "memory"), *cgroup = pod_cgroup_path(pod);
     mem_auto char *file = pod_cgroup_v2()
@@ -125,10 +118,36 @@ static void test_the_limits_of_containers_bound_a_volume_in_memory(void **state)
     buf_auto struct buf limit = BUF_INIT;
     struct statvfs fs;
     assert_int_equal(statvfs(volume, &fs), 0);
-    assert_int_equal(fs.f_blocks * fs.f_frsize, 32 << 20);
+    assert_int_equal(fs.f_blocks * fs.f_frsize, bytes);
     assert_int_equal(file_read(&limit, file, NULL), 0);
-    assert_string_equal(buf_str(&limit), "33554432\n");
+    assert_int_equal(strtoll(buf_str(&limit), NULL, 10), bytes);
     assert_memory_equal(container, cgroup, strlen(cgroup));
+}
+
+static const char *memory_limit(const json_t *pod)
+{
+    return json_str(first_status(pod), "resources", "limits", "memory");
+}
+
+static void test_the_limits_of_containers_bound_a_volume_in_memory(void **state)
+{
+    (void)state;
+    if (!pod_cgroup_usable())
+        skip();
+    create_pod("bound",
+               "{" VOLUMES ",'containers':[{" MOUNTS ",'resources':{'limits':{'memory':'32Mi'}}," SHELL(
+                   "c", "trap exit TERM; sleep 1000 & wait") "}]}");
+    wait_for("bound", 30, "True", ready);
+    expect_bound(32 << 20);
+    json_auto_t *pod = get_pod("bound");
+    json_set_str(json_at(json_array_get(json_at(pod, "spec", "containers"), 0), "resources", "limits"),
+                 "memory", "64Mi");
+    json_auto_t *patch = json_pack("{sO}", "spec", json_at(pod, "spec"));
+    assert_int_equal(
+        client_patch(&api->base, &kube_pods, NULL, "default", "bound", CLIENT_PATCH_MERGE, patch, NULL, NULL),
+        0);
+    wait_for("bound", 30, "64Mi", memory_limit);
+    expect_bound(64 << 20);
     remove_pod("bound");
 }
 
