@@ -41,12 +41,14 @@ static enum replay_author author_of(struct replay_walk *walk, struct replay_thre
     return author == REPLAY_BY_NOBODY && (v.current || brings_more) ? REPLAY_BY_OTHER : author;
 }
 
-/* An apply removes or resets a field only if no other manager has it. */
-static bool is_adopted(const struct replay_walk *walk)
+/* An apply removes or resets a field only if no other manager has it. A key may have dots, so only a value
+ * with parts is compared as a prefix. */
+static bool is_adopted(const struct replay_walk *walk, const json_t *value)
 {
+    const char *ends = json_is_object(value) || json_is_array(value) ? ".[" : "";
     for (size_t i = 0; i < json_array_size(walk->adopted); i++) {
         const char *path = json_string_value(json_array_get(walk->adopted, i));
-        if (!strncmp(path, buf_str(&walk->path), walk->path.len) && strchr(".[", path[walk->path.len]))
+        if (!strncmp(path, buf_str(&walk->path), walk->path.len) && strchr(ends, path[walk->path.len]))
             return true;
     }
     return false;
@@ -54,7 +56,7 @@ static bool is_adopted(const struct replay_walk *walk)
 
 static json_t *merge_whole(struct replay_walk *walk, struct replay_three v)
 {
-    if (is_adopted(walk))
+    if (is_adopted(walk, v.current))
         return take(v.current);
     if (!walk->rejecting && replay_same(v.current, v.base))
         return take(v.orphan);
