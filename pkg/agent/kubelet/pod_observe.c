@@ -93,43 +93,52 @@ static uint32_t last_attempt(const struct kubelet_container *c)
     }
 }
 
-/* For a previous instance that the runtime has lost. */
-static void take_last_from_status(struct kubelet_container *c, const json_t *object)
+/* The instance with the status' containerID. While it waits for a restart, that is its last state. */
+static struct kubelet_instance instance_of_status(const json_t *status, uint32_t attempt)
 {
-    const json_t *status = find_status(c, object), *last = json_at(status, "lastState", "terminated");
-    const char *id = id_in(last);
-    if (!id || !c->now.attempt || is_same(id, c->now.id))
-        return;
-    struct kubelet_instance instance = instance_of_terminated(last, id, c->now.attempt - 1);
-    instance.former = true;
-    pod_lock(c->pod);
-    c->last = instance;
-    pod_unlock(c->pod);
+    const json_t *last = json_at(status, "lastState", "terminated");
+    const json_t *end = is_same(id_in(last), id_in(status)) ? last : json_at(status, "state", "terminated");
+    struct kubelet_instance instance = instance_of_terminated(end, id_in(status), attempt);
+    if (!end) {
+        instance.started_us = kube_time(json_str_or_empty(status, "state", "running", "startedAt"));
+        instance_set_lost(&instance);
+    }
+    return instance;
 }
 
 /* For a container of which the runtime has lost all instances. */
 static void take_from_status(struct kubelet_container *c, const json_t *object)
 {
-    const json_t *status = find_status(c, object), *last = json_at(status, "lastState", "terminated");
-    const char *id = id_in(status);
-    if (!id || migrator_has_moved(c, id))
+    const json_t *status = find_status(c, object);
+    if (!id_in(status) || migrator_has_moved(c, id_in(status)))
         return;
     c->restarts = (int)MAX(json_int_or(0, status, "restartCount"), 0);
-    const json_t *end = is_same(id_in(last), id) ? last : json_at(status, "state", "terminated");
-    struct kubelet_instance now = instance_of_terminated(end, id, last_attempt(c));
-    if (!end) {
-        now.started_us = kube_time(json_str_or_empty(status, "state", "running", "startedAt"));
-        instance_set_lost(&now);
-    }
+    struct kubelet_instance now = instance_of_status(status, last_attempt(c));
     /* Only with Never can a ready sandbox not be a new one, in which the init containers have yet to run. */
     now.former = c->pod->sandbox != POD_SANDBOX_READY || restart_policy_of(object) != POD_RESTART_NEVER;
-    now.interrupted = pod_has_interrupted(c, id);
+    now.interrupted = pod_has_interrupted(c, now.id);
     now.image = mem_strdup(json_str(status, "image"));
     now.image_ref = mem_strdup(json_str(status, "imageID"));
     pod_lock(c->pod);
     c->now = now;
     pod_unlock(c->pod);
-    take_last_from_status(c, object);
+}
+
+/* For a previous instance that the runtime has lost. The status may still show it as the current one. */
+static void take_last_from_status(struct kubelet_container *c, const json_t *object)
+{
+    const json_t *status = find_status(c, object), *last = json_at(status, "lastState", "terminated");
+    bool is_behind =
+        id_in(status) && !is_same(id_in(status), c->now.id) && !json_at(status, "state", "waiting");
+    const char *id = id_in(is_behind ? status : last);
+    if (!id || !c->now.attempt || is_same(id, c->now.id) || migrator_has_moved(c, id))
+        return;
+    struct kubelet_instance instance = is_behind ? instance_of_status(status, c->now.attempt - 1)
+                                                 : instance_of_terminated(last, id, c->now.attempt - 1);
+    instance.former = true;
+    pod_lock(c->pod);
+    c->last = instance;
+    pod_unlock(c->pod);
 }
 
 /* It stays as ready as the status shows it, so that a restart of katena takes no pod out of its Services. */
@@ -222,7 +231,7 @@ static int observe_container(struct kubelet_container *c, const json_t *object,
         take_previous(c, object, listed.previous);
     if (!listed.newest && !c->now.id)
         take_from_status(c, object);
-    else if (!c->last.id && !listed.previous)
+    if (!c->last.id && !listed.previous)
         take_last_from_status(c, object);
     note_sandbox(&c->now, c->pod, listing);
     note_sandbox(&c->last, c->pod, listing);

@@ -19,7 +19,7 @@ struct devices;
 struct kubelet;
 struct kubelet_container;
 
-struct devices *devices_new(struct kubelet *k); /* once the pods that run are adopted */
+struct devices *devices_new(struct kubelet *k); /* once the table has the pods that run */
 void devices_start(struct devices *d);
 void devices_free(struct devices *d); /* once no task runs any more; NULL is fine */
 
