@@ -17,6 +17,14 @@
 #define TIMEOUT_US INT64_C(45000000) /* less than the time until a relist */
 #define CONTAINER(name, program) "'name':'" name "','image':'app:1','command':['" program "']"
 #define HOOK(kind, command) ",'lifecycle':{'" kind "':{'exec':{'command':['" command "']}}}"
+#define INIT CONTAINER("init", "exit")
+#define SIDECAR CONTAINER("sidecar", "serve") ",'restartPolicy':'Always'"
+#define SHORT_APP CONTAINER("app", "exit")
+#define SERVER_APP CONTAINER("app", "serve")
+#define HANGING_APP CONTAINER("app", "hang")
+#define SECOND_APP CONTAINER("second", "serve")
+#define PRE_STOP HOOK("preStop", "drain")
+#define FAILING_POST_START HOOK("postStart", "false")
 
 static struct fake_client *api;
 static struct kubelet *kubelet;
@@ -285,9 +293,8 @@ static void live_with_each_fault(void (*life)(void))
 
 static void run_once(void)
 {
-    create_pod("'restartPolicy':'Never','initContainers':[{" CONTAINER(
-        "init", "exit") "}],"
-                        "'containers':[{" CONTAINER("app", "exit") "}]");
+    create_pod("'restartPolicy':'Never','initContainers':[{" INIT "}],"
+               "'containers':[{" SHORT_APP "}]");
     expect_end("Succeeded", 0);
     remove_pod();
     expect_log("start init, start app, ");
@@ -301,7 +308,7 @@ static void test_each_container_of_a_job_runs_once(void **state)
 
 static void lose_sandbox(void)
 {
-    create_pod("'restartPolicy':'OnFailure','containers':[{" CONTAINER("app", "hang") "}]");
+    create_pod("'restartPolicy':'OnFailure','containers':[{" HANGING_APP "}]");
     json_decref(await(is_ready));
     restart_after(kill_sandbox_process);
     expect_end("Succeeded", 1);
@@ -316,8 +323,8 @@ static void test_work_that_was_interrupted_is_repeated(void **state)
 
 static void reboot(void)
 {
-    create_pod(
-        "'initContainers':[{" CONTAINER("init", "exit") "}],'containers':[{" CONTAINER("app", "serve") "}]");
+    create_pod("'initContainers':[{" INIT "}],"
+               "'containers':[{" SERVER_APP "}]");
     json_decref(await(is_ready));
     restart_after(cut_power);
     json_auto_t *pod = await(is_ready_again);
@@ -335,9 +342,8 @@ static void test_init_containers_run_once_after_a_reboot(void **state)
 /* As in Kubernetes, a crash may repeat preStop. */
 static void terminate(void)
 {
-    create_pod("'initContainers':[{" CONTAINER("sidecar", "serve") ",'restartPolicy':'Always'}],"
-                                                                   "'containers':[{" CONTAINER("app", "serve")
-                                                                       HOOK("preStop", "drain") "}]");
+    create_pod("'initContainers':[{" SIDECAR "}],"
+               "'containers':[{" SERVER_APP PRE_STOP "}]");
     json_decref(await(is_ready));
     remove_pod();
     mem_auto char *log = copy_log();
@@ -355,17 +361,15 @@ static void test_a_pod_terminates_in_order(void **state)
 
 static void fail_liveness(void)
 {
-    create_pod("'restartPolicy':'OnFailure','containers':[{" CONTAINER(
-        "app", "hang") ","
-                       "'livenessProbe':{'failureThreshold':1,'exec':{'command':['false']}}}]");
+    create_pod("'restartPolicy':'OnFailure','containers':[{" HANGING_APP
+               ",'livenessProbe':{'failureThreshold':1,'exec':{'command':['false']}}}]");
     expect_end("Succeeded", 1);
     expect_log("start app, stop app, start app, ");
 }
 
 static void fail_post_start(void)
 {
-    create_pod("'restartPolicy':'OnFailure','containers':[{" CONTAINER("app", "hang")
-                   HOOK("postStart", "false") "}]");
+    create_pod("'restartPolicy':'OnFailure','containers':[{" HANGING_APP FAILING_POST_START "}]");
     expect_end("Succeeded", 1);
     expect_log("start app, stop app, start app, ");
 }
@@ -379,7 +383,7 @@ static void test_a_container_that_was_stopped_has_not_succeeded(void **state)
 
 static void lose_job(void)
 {
-    create_pod("'restartPolicy':'Never','containers':[{" CONTAINER("app", "serve") "}]");
+    create_pod("'restartPolicy':'Never','containers':[{" SERVER_APP "}]");
     json_decref(await(is_ready));
     restart_after(empty_runtime);
     expect_end("Failed", 0);
@@ -388,8 +392,8 @@ static void lose_job(void)
 
 static void lose_server(void)
 {
-    create_pod(
-        "'initContainers':[{" CONTAINER("init", "exit") "}],'containers':[{" CONTAINER("app", "serve") "}]");
+    create_pod("'initContainers':[{" INIT "}],"
+               "'containers':[{" SERVER_APP "}]");
     json_decref(await(is_ready));
     restart_after(empty_runtime);
     json_auto_t *pod = await(is_ready_again);
@@ -407,7 +411,7 @@ static void test_the_status_tells_what_the_runtime_has_lost(void **state)
 
 static void exit_slowly(void)
 {
-    create_pod("'restartPolicy':'Never','containers':[{" CONTAINER("app", "serve") "}]");
+    create_pod("'restartPolicy':'Never','containers':[{" SERVER_APP "}]");
     json_decref(await(is_ready));
     pthread_mutex_lock(&fake.lock);
     fake.containers[0].stale_listings = 14;
@@ -441,7 +445,7 @@ static bool has_one_sandbox(const json_t *pod)
 
 static void find_second_sandbox(void)
 {
-    create_pod("'containers':[{" CONTAINER("app", "serve") "}]");
+    create_pod("'containers':[{" SERVER_APP "}]");
     json_decref(await(is_ready));
     restart_after(add_sandbox);
     json_decref(await(has_one_sandbox));
@@ -458,7 +462,7 @@ static void test_a_second_sandbox_is_stopped(void **state)
 /* The kubelet dies before it has reported anything of that. */
 static void evict(void)
 {
-    create_pod("'containers':[{" CONTAINER("app", "serve") "}]");
+    create_pod("'containers':[{" SERVER_APP "}]");
     json_auto_t *pod = await(is_ready);
     pthread_mutex_lock(&fake.lock);
     is_dead = true;
@@ -485,10 +489,8 @@ static bool has_started_app(const json_t *pod)
 
 static void delete_during_hook(void)
 {
-    create_pod("'containers':[{" CONTAINER(
-        "app", "serve") ",'lifecycle':{'postStart':{'sleep':{'seconds':1000}}},"
-                        "'readinessProbe':{'exec':{'command':['probe']}}},{" CONTAINER("second",
-                                                                                       "serve") "}]");
+    create_pod("'containers':[{" SERVER_APP ",'lifecycle':{'postStart':{'sleep':{'seconds':1000}}},'"
+               "readinessProbe':{'exec':{'command':['probe']}}},{" SECOND_APP "}]");
     json_auto_t *pod = await(has_started_app);
     assert_string_equal(json_str(pod, "status", "phase"), "Pending");
     assert_string_equal(json_str(app_status(pod), "state", "waiting", "reason"), "ContainerCreating");
@@ -504,9 +506,8 @@ static void test_post_start_delays_probes_and_containers_but_no_deletion(void **
 
 static void probe_with_variables(void)
 {
-    create_pod("'containers':[{" CONTAINER(
-        "app", "serve") ",'env':[{'name':'USER','value':'shop'}],"
-                        "'startupProbe':{'exec':{'command':['$(USER)-$$(USER)-$(OTHER)']}}}]");
+    create_pod("'containers':[{" SERVER_APP ",'env':[{'name':'USER','value':'shop'}],'startupProbe':{'exec':{"
+               "'command':['$(USER)-$$(USER)-$(OTHER)']}}}]");
     json_decref(await(is_ready));
     expect_log("start app, shop-$(USER)-$(OTHER) app, ");
 }
@@ -533,7 +534,7 @@ static void set_slow(bool slow)
 static void wait_for_sandbox(void)
 {
     set_slow(true);
-    create_pod("'containers':[{" CONTAINER("app", "serve") "}]");
+    create_pod("'containers':[{" SERVER_APP "}]");
     json_decref(await(is_being_created));
     set_slow(false);
     json_decref(await(is_ready));
@@ -553,7 +554,7 @@ static bool is_refused(const json_t *pod)
 
 static void refuse_user(void)
 {
-    create_pod("'securityContext':{'runAsNonRoot':true},'containers':[{" CONTAINER("app", "serve") "}]");
+    create_pod("'securityContext':{'runAsNonRoot':true},'containers':[{" SERVER_APP "}]");
     json_decref(await(is_refused));
     expect_log("");
 }

@@ -13,6 +13,17 @@
 #define MOUNTS "'volumeMounts':[{'name':'disk','mountPath':'/disk'},{'name':'memory','mountPath':'/memory'}]"
 #define SHELL(name, script) "'name':'" name "','image':'" FIXTURE_IMAGE "','command':['sh','-c','" script "']"
 
+#define IDLE "trap exit TERM; sleep 1000 & wait"
+
+/* members: further ones of the spec and of its one container, each followed by a comma. */
+static void create_shell_pod(const char *name, const char *members, const char *container_members,
+                             const char *script)
+{
+    mem_auto char *spec =
+        mem_printf("{%s'containers':[{%s" SHELL("c", "%s") "}]}", members, container_members, script);
+    create_pod(name, spec);
+}
+
 static char *path_in_pod(const char *name, const char *path)
 {
     json_auto_t *pod = get_pod(name);
@@ -51,24 +62,19 @@ static const char *has_begun(const json_t *pod)
     return access(path, F_OK) ? "no" : "yes";
 }
 
+#define TAKE_VOLUMES                                                        \
+    "stat -c %a:%g /disk /memory | xargs | grep -x 2777:2000.3777:2000 && " \
+    "chown 999:999 /disk /memory && chmod 00700 /disk /memory"
+#define AWAIT_END \
+    "rm -f /sub/end; touch /sub/begun; trap exit TERM; until [ -e /sub/end ]; do sleep 0.05; done"
+#define SUB_PATH "'volumeMounts':[{'name':'disk','mountPath':'/sub','subPath':'sub'}]"
+#define OWNER_INIT "'initContainers':[{" MOUNTS "," SHELL("init", TAKE_VOLUMES) "}]"
+#define OWNER_APP "'containers':[{" SUB_PATH "," SHELL("c", AWAIT_END) "}]"
+
 static void test_what_a_pod_has_made_of_its_volumes_stays(void **state)
 {
     (void)state;
-    create_pod("owner",
-               "{'securityContext':{'fsGroup':2000}," VOLUMES ",'initContainers':[{" MOUNTS "," SHELL(
-                   "init", "stat -c %a:%g /disk /memory | xargs | grep -x "
-                           "2777:2000.3777:2000 && "
-                           "chown 999:999 /disk /memory && chmod 00700 /disk "
-                           "/memory") "}],"
-                                      "'containers':[{" SHELL("c", "rm -f /disk/sub/end; touch "
-                                                                   "/disk/sub/begun; trap exit TERM; "
-                                                                   "until [ -e /disk/sub/end ]; do sleep "
-                                                                   "0.05; done") ","
-                                                                                 "'volumeMounts':[{'name':"
-                                                                                 "'disk','mountPath':'/"
-                                                                                 "disk/"
-                                                                                 "sub','subPath':'sub'}]}]"
-                                                                                 "}");
+    create_pod("owner", "{'securityContext':{'fsGroup':2000}," VOLUMES "," OWNER_INIT "," OWNER_APP "}");
     wait_for("owner", 30, "True", ready);
     wait_for("owner", 30, "yes", has_begun);
     kubelet_stop(kubelet);
@@ -97,8 +103,8 @@ static const char *has_volumes(const json_t *pod)
 static void test_a_completed_pod_has_no_volumes(void **state)
 {
     (void)state;
-    create_pod("done", "{'restartPolicy':'Never'," VOLUMES ",'containers':[{" MOUNTS "," SHELL(
-                           "c", "touch /disk/a /memory/a && echo -n result >/dev/termination-log") "}]}");
+    create_shell_pod("done", "'restartPolicy':'Never'," VOLUMES ",", MOUNTS ",",
+                     "touch /disk/a /memory/a && echo -n result >/dev/termination-log");
     wait_for("done", 30, "Succeeded", phase);
     wait_for("done", 30, "no", has_volumes);
     json_auto_t *pod = get_pod("done");
@@ -134,9 +140,7 @@ static void test_the_limits_of_containers_bound_a_volume_in_memory(void **state)
     (void)state;
     if (!pod_cgroup_usable())
         skip();
-    create_pod("bound",
-               "{" VOLUMES ",'containers':[{" MOUNTS ",'resources':{'limits':{'memory':'32Mi'}}," SHELL(
-                   "c", "trap exit TERM; sleep 1000 & wait") "}]}");
+    create_shell_pod("bound", VOLUMES ",", MOUNTS ",'resources':{'limits':{'memory':'32Mi'}},", IDLE);
     wait_for("bound", 30, "True", ready);
     expect_bound(32 << 20);
     json_auto_t *pod = get_pod("bound");
@@ -151,19 +155,15 @@ static void test_the_limits_of_containers_bound_a_volume_in_memory(void **state)
     remove_pod("bound");
 }
 
+#define WEB_SERVER SHELL("web", "httpd -p 8099; " IDLE)
+
 static void test_any_answer_to_a_hook_is_a_success(void **state)
 {
     (void)state;
-    create_pod(
-        "hooked",
-        "{'initContainers':[{'restartPolicy':'Always','startupProbe':{'periodSeconds':1,'tcpSocket':{'port':"
-        "8099}}," SHELL("web",
-                        "trap exit TERM; httpd -p 8099; sleep 1000 & wait") "}],"
-                                                                            "'containers':[{'lifecycle':{'"
-                                                                            "postStart':{'httpGet':{'port':"
-                                                                            "8099,'path':'/absent'}}}," SHELL(
-                                                                                "c", "trap exit TERM; sleep "
-                                                                                     "1000 & wait") "}]}");
+    static const char sidecar[] = "'initContainers':[{" WEB_SERVER ",'restartPolicy':'Always',"
+                                  "'startupProbe':{'periodSeconds':1,'tcpSocket':{'port':8099}}}],";
+    create_shell_pod("hooked", sidecar,
+                     "'lifecycle':{'postStart':{'httpGet':{'port':8099,'path':'/absent'}}},", IDLE);
     wait_for("hooked", 30, "True", ready);
     assert_false(has_event("PostStartHook failed"));
     remove_pod("hooked");
@@ -177,10 +177,9 @@ static const char *reason(const json_t *pod)
 static void test_all_mounted_files_count_as_storage(void **state)
 {
     (void)state;
-    create_pod("files",
-               "{'containers':[{'resources':{'limits':{'ephemeral-storage':'5Mi'}}," SHELL(
-                   "c", "trap exit TERM; for f in /etc/hosts /etc/resolv.conf /dev/termination-log; do "
-                        "head -c 2000000 /dev/zero >>$f; done; sleep 1000 & wait") "}]}");
+    create_shell_pod("files", "", "'resources':{'limits':{'ephemeral-storage':'5Mi'}},",
+                     "for f in /etc/hosts /etc/resolv.conf /dev/termination-log; do "
+                     "head -c 2000000 /dev/zero >>$f; done; " IDLE);
     wait_for("files", 90, "Evicted", reason);
     remove_pod("files");
 }
@@ -200,8 +199,7 @@ static const char *has_log(const json_t *pod)
 static void test_a_deleted_log_is_replaced(void **state)
 {
     (void)state;
-    create_pod("chatty",
-               "{'containers':[{" SHELL("c", "trap exit TERM; while echo line; do sleep 0.2; done") "}]}");
+    create_shell_pod("chatty", "", "", "trap exit TERM; while echo line; do sleep 0.2; done");
     wait_for("chatty", 30, "yes", has_log);
     json_auto_t *pod = get_pod("chatty");
     mem_auto char *path = log_path(pod);
