@@ -60,6 +60,7 @@ struct pod_plan_container {
     bool killing;     /* is being stopped */
     bool interrupted; /* the kubelet has begun to stop it, perhaps before a crash */
     bool has_post_start, in_post_start, hook_failed;
+    bool in_pre_stop; /* the next instance waits until that hook has been cancelled */
     int64_t retry_us; /* the last attempt to start it failed: not before this time; 0: none */
 };
 

@@ -134,7 +134,7 @@ struct kubelet_container {
     char *kill_id;              /* what kill_task stops */
     char *kill_message;         /* for the event */
     int64_t kill_grace_s UNDER_POD_LOCK;
-    int64_t kill_began_us UNDER_POD_LOCK; /* when its preStop hook began; monotonic, 0: not yet */
+    int64_t kill_began_us UNDER_POD_LOCK; /* when its preStop hook began; monotonic, 0: that has not ended */
     bool kill_waits UNDER_POD_LOCK;       /* for the containers that have to stop before it */
     struct task kill_task;
     struct kubelet_probe probes[PROBE_KINDS];

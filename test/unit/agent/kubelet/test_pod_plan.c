@@ -82,7 +82,6 @@ static void test_a_restart_of_all_stops_them_and_begins_again(void **state)
     decide(never, all, 4);
     expect("");
     all[3].state = POD_STATE_EXITED;
-    all[3].killing = false;
     decide(never, all, 4);
     expect("start 0");
     all[0] = (struct pod_plan_container)INIT_DONE;
