@@ -179,7 +179,9 @@ static void find_pods_on_disk(struct kubelet *k)
         mem_auto char *parts = mem_strdup(entry->d_name);
         char *uid = parts;
         const char *namespace = strsep(&uid, "_"), *name = strsep(&uid, "_");
-        if (uid && *uid && *uid != '.' && !kubelet_pod_find(k, uid))
+        mem_auto char *dir = uid && *uid && *uid != '.' ? mem_printf("%s/pods/%s", k->data_dir, uid) : NULL;
+        /* In an external runtime, only the pod's directory proves that it is this node's. */
+        if (dir && (k->own_containerd || !access(dir, F_OK)) && !kubelet_pod_find(k, uid))
             kubelet_pod_add(k, uid, namespace, name);
     }
     kubelet_unlock(k);

@@ -118,6 +118,9 @@ static void compare(struct relist *r, const struct pod_listing *all)
         struct kubelet_pod *pod = note_item(r, item->labels, item->n_labels, listing_sandbox_checksum(item));
         if (pod && r->is_first && listing_is_ready(item)) /* so that its namesakes wait from the start */
             pod->sandbox = POD_SANDBOX_READY;
+        if (!pod && r->is_first && listing_is_ready(item) && item->metadata)
+            log_info("kubelet", "leaving pod %s/%s alone, because this node has not created it",
+                     item->metadata->namespace_, item->metadata->name);
     }
     for (size_t i = 0; i < all->containers->n_containers; i++) {
         const Cri__Container *item = all->containers->containers[i];
