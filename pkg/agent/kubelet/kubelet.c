@@ -180,8 +180,8 @@ static void find_pods_on_disk(struct kubelet *k)
         char *uid = parts;
         const char *namespace = strsep(&uid, "_"), *name = strsep(&uid, "_");
         mem_auto char *dir = uid && *uid && *uid != '.' ? mem_printf("%s/pods/%s", k->data_dir, uid) : NULL;
-        /* In an external runtime, only the pod's directory proves that it is this node's. */
-        if (dir && (k->own_containerd || !access(dir, F_OK)) && !kubelet_pod_find(k, uid))
+        /* Only the pod's directory proves that these are the logs of a pod of this node. */
+        if (dir && !access(dir, F_OK) && !kubelet_pod_find(k, uid))
             kubelet_pod_add(k, uid, namespace, name);
     }
     kubelet_unlock(k);

@@ -1,6 +1,9 @@
 /* What a kubelet takes over of the containers that an earlier one has left. */
 #include "kubelet_fixture.h"
 
+#include "kubelet/state.h"
+#include "volume/volume.h"
+
 #include <fcntl.h>
 #include <sys/stat.h>
 
@@ -25,6 +28,20 @@ static void test_adoption(void **state)
     assert_int_equal(api->writes, writes);
     delete_pod("stay", 0);
     wait_for("stay", 10, NULL, phase);
+}
+
+/* It would be removed as an orphan. */
+static void test_a_directory_among_the_logs_is_no_pod(void **state)
+{
+    (void)state;
+    mem_auto char *copy = mem_printf("%s/pods-logs/old_logs_saved", fixture.dir);
+    kubelet_stop(kubelet);
+    assert_int_equal(volume_make_dirs(copy, 0755, NULL), 0);
+    start_kubelet();
+    kubelet_lock(kubelet);
+    bool is_pod = kubelet_pod_find(kubelet, "saved") != NULL;
+    kubelet_unlock(kubelet);
+    assert_false(is_pod);
 }
 
 /* Succeeds while that file is in the fixture's directory "flags". */
@@ -206,6 +223,7 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_adoption),
+        cmocka_unit_test(test_a_directory_among_the_logs_is_no_pod),
         cmocka_unit_test(test_probes_go_on_after_adoption),
         cmocka_unit_test(test_a_startup_goes_on_after_adoption),
         cmocka_unit_test(test_the_initial_delay_counts_from_the_containers_start),
