@@ -304,7 +304,9 @@ static int make_way(struct api_server *server, const struct join_request *reques
     if (nodes_is_running(old))
         return err_set(err, ERR_CONFLICT, "\"%s\" is running: stop it before it is replaced", request->name);
     int code = lost_remove(server, request->name, err);
-    return code ?: err_set(err, ERR_TOO_MANY, "the old key of \"%s\" is being removed", request->name);
+    if (code && code != ERR_NOT_FOUND) /* the removal may have ended since the list was read */
+        return code;
+    return err_set(err, ERR_TOO_MANY, "the old key of \"%s\" is being removed", request->name);
 }
 
 static int register_node(struct api_server *server, const struct join_request *request, struct err *err)
