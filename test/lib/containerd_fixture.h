@@ -7,11 +7,13 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/file.h"
 #include "base/mem.h"
 #include "cri/containerd.h"
 #include "cri/image.h"
 #include "cri/runtime.h"
 
+#include <glob.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -100,6 +102,20 @@ static inline int fixture_start(struct containerd_fixture *f, const char *bridge
     return fixture_import_busybox(f, err);
 }
 
+static inline bool fixture_has_stopped(int pid)
+{
+    mem_auto char *pattern = mem_printf("/proc/%d/task/*/stat", pid);
+    glob_t threads = {0};
+    bool stopped = true;
+    glob(pattern, 0, NULL, &threads);
+    for (size_t i = 0; i < threads.gl_pathc; i++) {
+        buf_auto struct buf text = BUF_INIT;
+        stopped &= file_read(&text, threads.gl_pathv[i], NULL) || strstr(buf_str(&text), ") T ");
+    }
+    globfree(&threads);
+    return stopped;
+}
+
 static inline void fixture_signal(const struct containerd_fixture *f, int number)
 {
     char path[256];
@@ -110,6 +126,8 @@ static inline void fixture_signal(const struct containerd_fixture *f, int number
         kill(pid, number);
     if (file)
         fclose(file);
+    while (number == SIGSTOP && pid > 0 && !fixture_has_stopped(pid)) /* its threads stop one by one */
+        usleep(1000);
 }
 
 /* Until containerd answers. */
