@@ -15,6 +15,7 @@ static struct containerd_fixture fixture;
 static struct fake_client *api;
 static struct kubelet *kubelet;
 static const char *pod_cidr;
+static bool own_containerd; /* for the next start */
 
 static inline void start_kubelet(void)
 {
@@ -24,6 +25,7 @@ static inline void start_kubelet(void)
                                       .data_dir = fixture.dir,
                                       .node_name = "node-1",
                                       .node_address = "127.0.0.1",
+                                      .own_containerd = own_containerd,
                                       .pod_cidr = pod_cidr};
     if (kubelet_start(&kubelet, &options, &err))
         fail_msg("%s", err.message);

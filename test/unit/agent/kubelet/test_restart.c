@@ -37,7 +37,9 @@ static void test_a_directory_among_the_logs_is_no_pod(void **state)
     mem_auto char *copy = mem_printf("%s/pods-logs/old_logs_saved", fixture.dir);
     kubelet_stop(kubelet);
     assert_int_equal(volume_make_dirs(copy, 0755, NULL), 0);
+    own_containerd = true;
     start_kubelet();
+    own_containerd = false;
     kubelet_lock(kubelet);
     bool is_pod = kubelet_pod_find(kubelet, "saved") != NULL;
     kubelet_unlock(kubelet);
@@ -223,12 +225,12 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_adoption),
-        cmocka_unit_test(test_a_directory_among_the_logs_is_no_pod),
         cmocka_unit_test(test_probes_go_on_after_adoption),
         cmocka_unit_test(test_a_startup_goes_on_after_adoption),
         cmocka_unit_test(test_the_initial_delay_counts_from_the_containers_start),
         cmocka_unit_test(test_probes_wait_for_the_address_after_adoption),
         cmocka_unit_test(test_termination_messages_are_read_at_adoption),
+        cmocka_unit_test(test_a_directory_among_the_logs_is_no_pod),
     };
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
