@@ -60,7 +60,7 @@ static void start_or_wait(struct pod_plan *out, const struct pod_plan_view *view
 {
     const struct pod_plan_container *c = &view->containers[index];
     int64_t at = c->retry_us;
-    if (out->awaits_hook || c->in_pre_stop)
+    if (out->awaits_hook || c->killing)
         return;
     if (c->state == POD_STATE_EXITED && !c->changed) {
         int64_t backoff_end = c->finished_us + pod_backoff_us(c->crashes);

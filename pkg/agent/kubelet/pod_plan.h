@@ -57,10 +57,9 @@ struct pod_plan_container {
     bool changed;     /* has to start again, for another image or size */
     bool former;      /* it ran in a sandbox that another one has replaced */
     bool superseded;  /* it is from before a restart of all containers */
-    bool killing;     /* is being stopped */
+    bool killing;     /* is being stopped; its next instance waits for the end of that */
     bool interrupted; /* the kubelet has begun to stop it, perhaps before a crash */
     bool has_post_start, in_post_start, hook_failed;
-    bool in_pre_stop; /* the next instance waits until that hook has been cancelled */
     int64_t retry_us; /* the last attempt to start it failed: not before this time; 0: none */
 };
 

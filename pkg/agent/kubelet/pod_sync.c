@@ -218,7 +218,6 @@ static void view_container(struct pod_plan_container *out, struct kubelet_contai
     out->started = c->started;
     out->unhealthy = c->unhealthy;
     out->killing = c->killing;
-    out->in_pre_stop = c->killing && !c->kill_began_us;
     pod_unlock(c->pod);
 }
 

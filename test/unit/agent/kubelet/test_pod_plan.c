@@ -82,6 +82,7 @@ static void test_a_restart_of_all_stops_them_and_begins_again(void **state)
     decide(never, all, 4);
     expect("");
     all[3].state = POD_STATE_EXITED;
+    all[3].killing = false;
     decide(never, all, 4);
     expect("start 0");
     all[0] = (struct pod_plan_container)INIT_DONE;
@@ -174,6 +175,10 @@ static void test_unhealthy_and_changed(void **state)
     expect("kill 0, kill 1");
     assert_int_equal(plan.actions[0].reason, POD_KILL_UNHEALTHY);
     c[0].killing = c[1].killing = true;
+    decide(ready, c, 2);
+    expect("");
+    c[1].state = POD_STATE_EXITED; /* the probes of the next instance would count as those of one that is
+                                      being stopped */
     decide(ready, c, 2);
     expect("");
     c[1] = (struct pod_plan_container)APP_EXIT(143, 5);
