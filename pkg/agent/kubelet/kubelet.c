@@ -43,10 +43,11 @@
 #include <unistd.h>
 
 #define PLUGIN_DIR "/var/lib/kubelet"
-/* So many that are being made keep a processor busy. More only take it from each other, and all are late. */
-#define SANDBOXES_PER_CPU 2
-#define SANDBOX_TIMEOUT_US INT64_C(1000000)
-#define SANDBOX_BUSY_TIMEOUT_US INT64_C(60000000)
+/* So many requests of one kind to the runtime keep a processor busy. More would only delay each other, and
+ * katena. */
+#define SLOTS_PER_CPU 2
+#define SLOT_TIMEOUT_US INT64_C(1000000)
+#define SLOT_BUSY_TIMEOUT_US INT64_C(60000000)
 
 char *kubelet_pod_dir(const struct kubelet_pod *pod)
 {
@@ -400,9 +401,11 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     k->events = event_recorder_new(options->client, "kubelet", options->node_name);
     k->cpus = (int)sysconf(_SC_NPROCESSORS_ONLN);
     k->cpus_max = (int)sysconf(_SC_NPROCESSORS_CONF);
-    k->sandbox_slots =
-        slots_new(&(struct slots_options){(size_t)k->cpus * SANDBOXES_PER_CPU, SANDBOX_TIMEOUT_US,
-                                          SANDBOX_BUSY_TIMEOUT_US, usage_node_idle_us});
+    const struct slots_options slots = {(size_t)k->cpus * SLOTS_PER_CPU, SLOT_TIMEOUT_US,
+                                        SLOT_BUSY_TIMEOUT_US, usage_node_idle_us};
+    k->sandbox_slots = slots_new(&slots);
+    k->container_slots = slots_new(&slots);
+    k->teardown_slots = slots_new(&slots);
     k->cgroup2 = pod_cgroup_v2();
     if (sysinfo(&info) == 0)
         k->memory_bytes = (int64_t)info.totalram * info.mem_unit;
@@ -561,6 +564,8 @@ void kubelet_stop(struct kubelet *k)
     pool_free(k->pool);
     deadline_free(k->disk_deadline);
     slots_free(k->sandbox_slots);
+    slots_free(k->container_slots);
+    slots_free(k->teardown_slots);
     event_recorder_free(k->events);
     image_watch_free(k->image_watch);
     images_free(k->images);

@@ -14,7 +14,9 @@
 #include "kubelet/image_volume.h"
 #include "kubelet/kubelet_internal.h"
 #include "kubelet/pod_listing.h"
+#include "kubelet/pod_records.h"
 #include "kubelet/shim_groups.h"
+#include "kubelet/slots.h"
 #include "volume/drivers/nfs_volume.h"
 #include "volume/volume.h"
 #include "volume/volume_records.h"
@@ -155,7 +157,19 @@ void pod_collect_kill(struct kubelet_container *c)
 int pod_stop_sandbox(struct kubelet *k, const char *id, struct err *err)
 {
     shim_groups_leave(k->shim_groups, id);
-    return k->rt->ops->stop_sandbox(k->rt, id, err);
+    struct slot slot = slots_take(k->teardown_slots);
+    int rc = k->rt->ops->stop_sandbox(k->rt, id, err);
+    slots_give_back(k->teardown_slots, slot);
+    return rc;
+}
+
+/* With its containers. */
+static int remove_sandbox(struct kubelet *k, const char *id, struct err *err)
+{
+    struct slot slot = slots_take(k->teardown_slots);
+    int rc = k->rt->ops->remove_sandbox(k->rt, id, err);
+    slots_give_back(k->teardown_slots, slot);
+    return rc;
 }
 
 /* A sandbox is stopped with what runs in it, at once. So its containers get their time first. */
@@ -173,8 +187,7 @@ static int remove_from_runtime(struct kubelet_pod *pod, struct err *err)
     }
     for (size_t i = 0; rc == 0 && i < listing.sandboxes->n_items; i++) {
         const char *id = listing.sandboxes->items[i]->id;
-        rc = pod_stop_sandbox(k, id, err)
-                 ?: k->rt->ops->remove_sandbox(k->rt, id, err); /* and its containers */
+        rc = pod_stop_sandbox(k, id, err) ?: remove_sandbox(k, id, err);
         if (rc == ERR_NOT_FOUND)
             rc = 0;
     }

@@ -539,7 +539,9 @@ static int create(struct kubelet_container *c, const json_t *object, const json_
         Cri__PodSandboxConfig *sandbox = pod_config_sandbox(&context, pod->sandbox_attempt);
         *reason = "CreateContainerError";
         k->starting++;
+        struct slot slot = slots_take(k->container_slots);
         rc = k->rt->ops->create_container(k->rt, pod->sandbox_id, config, sandbox, id, err);
+        slots_give_back(k->container_slots, slot);
         k->starting--;
         cri_free(config);
         cri_free(sandbox);
@@ -637,7 +639,9 @@ static void start_instance(struct kubelet_container *c, const json_t *object)
     struct err err;
     hibernate_order_restore(c);
     pod->kubelet->starting++;
+    struct slot slot = slots_take(pod->kubelet->container_slots);
     int rc = fence_admit_container(pod, object, &err) ?: migrator_start_container(c, &err);
+    slots_give_back(pod->kubelet->container_slots, slot);
     pod->kubelet->starting--;
     if (!rc)
         container_event(c, object, EVENT_NORMAL, "Started", "Container started");

@@ -273,7 +273,7 @@ struct kubelet {
     struct client_watch *watch, *configmap_watch, *secret_watch, *trust_bundle_watch, *node_watch;
     atomic_uint room_changes;        /* how often pods may have left room; see pod_resize.h */
     _Atomic int64_t room_changed_us; /* monotonic */
-    struct slots *sandbox_slots;
+    struct slots *sandbox_slots, *container_slots, *teardown_slots;
     struct shim_groups *shim_groups;
     struct task sweep_task;
     atomic_bool network_ready; /* the runtime has said so, and no sandbox has failed since */
