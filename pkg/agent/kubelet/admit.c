@@ -69,7 +69,7 @@ static bool may_fail_now(struct kubelet *k, const json_t *object)
 int64_t pod_admit(struct kubelet_pod *pod, const json_t *object)
 {
     struct kubelet *k = pod->kubelet;
-    if (pod->sandbox_id || was_taken(object))
+    if (pod->sandbox_id || (was_taken(object) && !pod->end_reason))
         pod->admitted = true;
     if (pod->admitted || pod->ended)
         return 0;

@@ -65,6 +65,8 @@ void pod_containers_add(struct kubelet_pod *pod,
                         const json_t *object); /* those of the object that are missing */
 /* Whether its newest run is not what the pod wants, and is followed by another however it ends. */
 bool pod_container_changed(const struct kubelet_container *c, const json_t *object);
+/* Whether it starts again after its exit, unless its pod is over. */
+bool pod_container_restarts(const struct kubelet_container *c, const json_t *object);
 struct kubelet_container *pod_container_find(struct kubelet_pod *pod, const char *name);
 
 /* pod_start.c: sandboxes and containers */
@@ -155,10 +157,8 @@ char *kubelet_host_defects(void); /* with their remedies, the caller's; NULL: no
 
 /* disk_pressure.c */
 int64_t kubelet_check_disk(struct task *task);
-void kubelet_evict(struct kubelet *k, const json_t *object,
-                   char *message); /* takes the message over; pod_sync.c does it */
-/* The same under node pressure. is_soft: no hard threshold is crossed, so the pod gets time to terminate. */
-void kubelet_evict_for_pressure(struct kubelet *k, const json_t *object, char *message, bool is_soft);
+/* Has the pod's next sync evict it. Takes the message over. */
+void kubelet_evict(struct kubelet *k, const json_t *object, enum eviction_cause cause, char *message);
 
 /* memory_pressure.c: a look that costs little, and the task that it wakes when memory or process ids are
  * short */

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mounts.h"
 #include "cgroup/pod_cgroup.h"
 #include "cgroup/processes.h"
 #include "client/kube.h"
@@ -22,6 +23,7 @@
 #include "volume/volume_records.h"
 #include "kubelet/host_logs.h"
 
+#include <dirent.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -203,7 +205,21 @@ static void remove_logs(struct kubelet_pod *pod)
         log_warn("kubelet", "%s", err.message);
 }
 
-int pod_remove_all(struct kubelet_pod *pod, const json_t *object)
+static int remove_all_but_record(const char *pod_dir, struct err *err)
+{
+    DIR *entries = opendir(pod_dir);
+    int rc = 0;
+    for (const struct dirent *entry; !rc && entries && (entry = readdir(entries));) {
+        mem_auto char *path = mem_printf("%s/%s", pod_dir, entry->d_name);
+        if (entry->d_name[strspn(entry->d_name, ".")] && strcmp(entry->d_name, POD_END_RECORD) != 0)
+            rc = volume_teardown_all(path, err);
+    }
+    if (entries)
+        closedir(entries);
+    return rc;
+}
+
+int pod_remove_all(struct kubelet_pod *pod, const json_t *object, bool keeps_record)
 {
     struct err err;
     char *dir mem_auto = kubelet_pod_dir(pod);
@@ -217,8 +233,10 @@ int pod_remove_all(struct kubelet_pod *pod, const json_t *object)
         rc = volume_records_release(pod->kubelet->volume_records, pod->kubelet->csi, pod->uid, dir, &err);
     if (rc == 0)
         rc = image_volumes_release(pod, &err);
+    if (rc == 0 && keeps_record)
+        mounts_detach_below(dir);
     if (rc == 0)
-        rc = volume_teardown_all(dir, &err);
+        rc = keeps_record ? remove_all_but_record(dir, &err) : volume_teardown_all(dir, &err);
     if (rc && pod->kubelet->stopping)
         return rc;
     if (rc) {
@@ -230,5 +248,7 @@ int pod_remove_all(struct kubelet_pod *pod, const json_t *object)
     }
     pod_cgroup_remove(pod->uid);
     remove_logs(pod);
+    if (keeps_record)
+        pod_make_dirs(pod, &err);
     return 0;
 }

@@ -31,6 +31,8 @@ bool pod_restarts(enum pod_restart restart, const struct pod_plan_container *con
         return true;
     if (container->kind == POD_CONTAINER_EPHEMERAL)
         return false;
+    if (container->changed && container->interrupted)
+        return true;
     if (container->own_restart)
         restart = container->restart;
     bool failed = container->exit_code != 0 || container->interrupted;
@@ -150,7 +152,7 @@ static bool plan_apps(struct pod_plan *out, const struct pod_plan_view *view)
         if (alive(c)) {
             kill_if_wrong(out, view, i);
             going = true;
-        } else if (is_unstarted(c) || c->changed || pod_restarts(view->restart, c)) {
+        } else if (is_unstarted(c) || pod_restarts(view->restart, c)) {
             start_or_wait(out, view, i);
             going = true;
         }
@@ -174,7 +176,8 @@ static bool plan_kill_all(struct pod_plan *out, const struct pod_plan_view *view
         if (!alive(c))
             continue;
         any = true;
-        out->stop_from = i;
+        if (c->kind == POD_CONTAINER_APP || c->kind == POD_CONTAINER_SIDECAR)
+            out->stop_from = i;
         if (!c->killing)
             add(out, POD_ACTION_KILL, i, reason);
     }

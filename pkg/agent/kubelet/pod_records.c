@@ -44,27 +44,29 @@ bool pod_has_interrupted(const struct kubelet_container *c, const char *id)
 static char *end_path(const struct kubelet_pod *pod)
 {
     mem_auto char *dir = kubelet_pod_dir(pod);
-    return mem_printf("%s/ended.json", dir);
+    return mem_printf("%s/" POD_END_RECORD, dir);
 }
 
-static void set_end(struct kubelet_pod *pod, const char *reason, const char *message)
+static void set_end(struct kubelet_pod *pod, struct pod_end end)
 {
     pod->ended = true;
-    pod->end_reason = mem_strdup(reason);
-    pod->end_message = mem_strdup(message);
-    pod->evicted = !strcmp(reason, POD_REASON_EVICTED);
-    pod->fence.ended = !strcmp(reason, POD_REASON_FENCED);
+    pod->end_reason = mem_strdup(end.reason);
+    pod->end_message = mem_strdup(end.message);
+    pod->is_disrupted = end.is_disruption;
+    pod->evicted = !strcmp(end.reason, POD_REASON_EVICTED);
+    pod->fence.ended = !strcmp(end.reason, POD_REASON_FENCED);
     pod_lock(pod);
     pod->clear |= pod->evicted;
     pod_unlock(pod);
 }
 
-void pod_record_end(struct kubelet_pod *pod, const char *reason, const char *message)
+void pod_record_end(struct kubelet_pod *pod, struct pod_end end)
 {
-    json_auto_t *record = json_pack("{ss ss}", "reason", reason, "message", message);
+    json_auto_t *record = json_pack("{ss ss sb}", "reason", end.reason, "message", end.message, "disruption",
+                                    end.is_disruption);
     mem_auto char *path = end_path(pod), *text = json_dumps(record, JSON_COMPACT);
     write_record(pod, path, text);
-    set_end(pod, reason, message);
+    set_end(pod, end);
 }
 
 void pod_read_end(struct kubelet_pod *pod)
@@ -73,5 +75,6 @@ void pod_read_end(struct kubelet_pod *pod)
     buf_auto struct buf text = BUF_INIT;
     json_auto_t *record = file_read(&text, path, NULL) ? NULL : json_parse(buf_str(&text), text.len, NULL);
     if (json_str(record, "reason"))
-        set_end(pod, json_str(record, "reason"), json_str_or_empty(record, "message"));
+        set_end(pod, (struct pod_end){json_str(record, "reason"), json_str_or_empty(record, "message"),
+                                      json_bool_at(record, "disruption")});
 }

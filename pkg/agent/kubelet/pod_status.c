@@ -49,20 +49,56 @@ static json_t *terminated_state(const struct kubelet_instance *instance)
     return json_pack("{s:o}", "terminated", state);
 }
 
-static bool will_restart(const struct kubelet_container *c, const struct pod_status_context *context)
+/* Kubernetes shows the same end for all containers of a pod that a rule has restarted. */
+static void show_superseded(json_t *state, const struct kubelet_instance *instance)
 {
-    struct pod_plan_container plan = {.kind = c->kind,
-                                      .state = c->now.state,
-                                      .exit_code = c->now.exit_code,
-                                      .interrupted = c->now.interrupted,
-                                      .superseded = container_is_superseded(c)};
-    if (!c->now.slept)
-        restart_policy_own(&plan, pod_container_spec(context->object, c));
-    return !context->over && (pod_restarts(restart_policy_of(context->object), &plan) ||
-                              pod_container_changed(c, context->object));
+    json_set_int(state, "exitCode", 137);
+    json_set_str(state, "reason", "RestartingAllContainers");
+    json_object_set_new(
+        state, "message",
+        json_sprintf("All containers were restarted. This one exited with %d", instance->exit_code));
 }
 
-static json_t *waiting_state(const struct kubelet_container *c, bool pod_has_init)
+static bool will_restart(const struct kubelet_container *c, const struct pod_status_context *context)
+{
+    return !context->over && pod_container_restarts(c, context->object);
+}
+
+static bool has_init_containers(const struct kubelet_pod *pod)
+{
+    return pod->container_count > 0 && pod->containers[0]->kind != POD_CONTAINER_APP;
+}
+
+/* Whether its instance is from the pod's present initialization: in this sandbox, and since all were
+ * restarted. */
+static bool is_current(const struct kubelet_container *c)
+{
+    return c->now.id && !c->now.former && !container_is_superseded(c);
+}
+
+/* It has run before, but now the pod is initialized again. */
+REQUIRES(pod_locks)
+static bool awaits_init(const struct kubelet_container *c)
+{
+    for (struct kubelet_container **other = c->pod->containers; !is_current(c) && *other != c; other++) {
+        const struct kubelet_container *before = *other;
+        bool is_done = before->kind == POD_CONTAINER_INIT
+                           ? before->now.state == POD_STATE_EXITED && !before->now.exit_code
+                           : before->started;
+        if (before->kind <= POD_CONTAINER_SIDECAR && !(is_current(before) && is_done))
+            return true;
+    }
+    return false;
+}
+
+REQUIRES(pod_locks)
+static bool backs_off(const struct kubelet_container *c)
+{
+    return c->now.state == POD_STATE_EXITED && c->crashes > 0 && !awaits_init(c);
+}
+
+REQUIRES(pod_locks)
+static json_t *waiting_state(const struct kubelet_container *c)
 {
     const struct kubelet_pod *pod = c->pod;
     json_t *state = json_object();
@@ -70,7 +106,7 @@ static json_t *waiting_state(const struct kubelet_container *c, bool pod_has_ini
         json_set_str(state, "reason", c->wait_reason);
         if (c->wait_message)
             json_set_str(state, "message", c->wait_message);
-    } else if (c->now.state == POD_STATE_EXITED && c->crashes > 0) {
+    } else if (backs_off(c)) {
         char delay[32];
         pod_duration(delay, pod_backoff_us(c->crashes) / 1000000);
         json_set_str(state, "reason", "CrashLoopBackOff");
@@ -78,7 +114,7 @@ static json_t *waiting_state(const struct kubelet_container *c, bool pod_has_ini
                             json_sprintf("back-off %s restarting failed container=%s pod=%s_%s(%s)", delay,
                                          c->name, pod->name, pod->namespace, pod->uid));
     } else {
-        json_set_str(state, "reason", pod_has_init ? "PodInitializing" : "ContainerCreating");
+        json_set_str(state, "reason", has_init_containers(pod) ? "PodInitializing" : "ContainerCreating");
     }
     return json_pack("{s:o}", "waiting", state);
 }
@@ -104,8 +140,16 @@ static json_t *never_made_state(const struct kubelet_pod *pod)
                      "startedAt", "finishedAt");
 }
 
-static json_t *current_state(const struct kubelet_container *c, const struct pod_status_context *context,
-                             bool pod_has_init)
+/* False: it still waits for the init containers before it. */
+static bool has_had_turn(const struct kubelet_container *c)
+{
+    const struct kubelet_pod *pod = c->pod;
+    return c == pod->containers[0] ||
+           (c->kind == POD_CONTAINER_APP && (pod->initialized || !has_init_containers(pod)));
+}
+
+REQUIRES(pod_locks)
+static json_t *current_state(const struct kubelet_container *c, const struct pod_status_context *context)
 {
     if (is_shown_running(c)) {
         json_t *state = json_object();
@@ -113,14 +157,15 @@ static json_t *current_state(const struct kubelet_container *c, const struct pod
         return json_pack("{s:o}", "running", state);
     }
     /* One that is started again at once waits for nothing. */
-    bool waits = c->wait_reason || c->crashes > 0;
-    if (c->now.state == POD_STATE_EXITED && !(waits && will_restart(c, context)))
+    bool is_superseded = container_is_superseded(c) && c->now.state != POD_STATE_RUNNING;
+    if (c->now.state == POD_STATE_EXITED && !is_superseded &&
+        !((c->wait_reason || backs_off(c)) && will_restart(c, context)))
         return terminated_state(&c->now);
-    bool is_unstarted = c->now.state == POD_STATE_NONE || c->now.state == POD_STATE_CREATED;
-    bool is_given_up = (context->deleting || c->now.id) && has_ended(c->pod, context);
-    if (is_unstarted && (c->pod->end_reason || is_given_up))
+    bool is_unstarted = c->now.state == POD_STATE_NONE || c->now.state == POD_STATE_CREATED || is_superseded;
+    bool is_given_up = c->pod->end_reason || ((context->deleting || c->now.id) && has_ended(c->pod, context));
+    if (is_unstarted && is_given_up && (c->now.id || has_had_turn(c)))
         return never_made_state(c->pod);
-    return waiting_state(c, pod_has_init);
+    return waiting_state(c);
 }
 
 REQUIRES(pod_locks)
@@ -129,7 +174,7 @@ static bool container_ready(const struct kubelet_container *c)
     if (c->kind == POD_CONTAINER_EPHEMERAL)
         return false; /* it does not count */
     if (c->kind == POD_CONTAINER_INIT)
-        return c->now.state == POD_STATE_EXITED && c->now.exit_code == 0 && !c->now.interrupted;
+        return c->now.state == POD_STATE_EXITED && c->now.exit_code == 0 && !container_is_superseded(c);
     return c->now.state == POD_STATE_RUNNING && c->started && c->ready;
 }
 
@@ -171,25 +216,29 @@ static void add_mounts(json_t *status, const struct kubelet_container *c, const 
 }
 
 REQUIRES(pod_locks)
-static json_t *container_status(const struct kubelet_container *c, const struct pod_status_context *context,
-                                bool pod_has_init)
+static json_t *container_status(const struct kubelet_container *c, const struct pod_status_context *context)
 {
     const json_t *spec = pod_container_spec(context->object, c);
     json_t *status = json_object();
     json_set_str(status, "name", c->name);
-    json_t *state = current_state(c, context, pod_has_init);
-    bool between_runs = c->now.state == POD_STATE_EXITED && json_object_get(state, "waiting");
+    json_t *state = current_state(c, context);
+    bool between_runs =
+        c->now.state == POD_STATE_EXITED && (json_object_get(state, "waiting") || container_is_superseded(c));
     const struct kubelet_instance *previous = between_runs ? &c->now : &c->last;
+    bool is_superseded = previous->pod_restarts < (between_runs ? c->pod->restarts : c->now.pod_restarts);
     json_t *last = previous->id && !previous->slept ? terminated_state(previous) : json_object();
+    if (is_superseded && json_object_size(last))
+        show_superseded(json_object_get(last, "terminated"), previous);
     json_object_set_new(status, "state", state);
     json_object_set_new(status, "lastState", last);
     json_object_set_new(status, "ready", json_boolean(container_ready(c)));
-    json_set_int(status, "restartCount", c->restarts);
+    json_set_int(status, "restartCount", c->restarts + (between_runs && is_superseded));
     json_set_str(status, "image", image_shown(c, spec));
     json_set_str(status, "imageID", c->now.image_ref ? c->now.image_ref : "");
     if (c->now.id)
         json_object_set_new(status, "containerID", json_sprintf("containerd://%s", c->now.id));
-    json_object_set_new(status, "started", json_boolean(c->now.state == POD_STATE_RUNNING && c->started));
+    if (c->kind != POD_CONTAINER_EPHEMERAL)
+        json_object_set_new(status, "started", json_boolean(c->now.state == POD_STATE_RUNNING && c->started));
     add_size(status, c);
     add_mounts(status, c, spec);
     if (c->now.user)
@@ -197,36 +246,33 @@ static json_t *container_status(const struct kubelet_container *c, const struct 
     return status;
 }
 
-static bool stopped_for_good(const struct kubelet_container *c, const struct pod_status_context *context)
-{
-    return c->now.state == POD_STATE_EXITED && !will_restart(c, context);
-}
-
+/* A pod is Pending again while it is initialized again. */
+REQUIRES(pod_locks)
 static const char *pod_phase(const struct kubelet_pod *pod, const struct pod_status_context *context)
 {
-    size_t apps = 0, fresh = 0, stopped = 0, failed = 0;
-    bool init_failed = false;
+    bool is_pending = false, awaits_sidecar = false, has_current_app = false, goes_on = false,
+         has_failed = false;
     if (pod->end_reason)
         return "Failed";
     for (size_t i = 0; i < pod->container_count; i++) {
         const struct kubelet_container *c = pod->containers[i];
-        bool bad = c->now.state == POD_STATE_EXITED && c->now.exit_code != 0;
-        if (c->kind == POD_CONTAINER_INIT && bad && stopped_for_good(c, context))
-            init_failed = true;
+        bool runs = c->now.state == POD_STATE_RUNNING,
+             is_bad = c->now.state == POD_STATE_EXITED && c->now.exit_code != 0;
+        if (c->kind == POD_CONTAINER_INIT && is_bad && !pod_container_restarts(c, context->object))
+            return "Failed";
+        is_pending |= c->kind == POD_CONTAINER_INIT && runs;
+        awaits_sidecar |= c->kind == POD_CONTAINER_SIDECAR && runs && !c->started;
+        goes_on |= c->kind == POD_CONTAINER_SIDECAR && runs;
         if (c->kind != POD_CONTAINER_APP)
             continue;
-        apps++;
-        fresh += c->now.state != POD_STATE_EXITED && !is_shown_running(c) && !c->last.id;
-        stopped += stopped_for_good(c, context);
-        failed += bad && stopped_for_good(c, context);
+        is_pending |= c->now.state != POD_STATE_EXITED && !is_shown_running(c) && !c->last.id;
+        has_current_app |= is_current(c);
+        goes_on |= c->now.state != POD_STATE_EXITED || will_restart(c, context);
+        has_failed |= is_bad || container_is_superseded(c);
     }
-    if (init_failed)
-        return "Failed";
-    if (apps > 0 && stopped == apps)
-        return failed ? "Failed" : "Succeeded";
-    if (has_ended(pod, context))
-        return "Failed";
-    return fresh > 0 ? "Pending" : "Running";
+    if (is_pending || (awaits_sidecar && !has_current_app))
+        return "Pending";
+    return goes_on ? "Running" : has_failed ? "Failed" : "Succeeded";
 }
 
 static bool is_final(const char *phase)
@@ -268,7 +314,8 @@ static json_t *add_reasoned(json_t *conditions, const struct pod_status_context 
     add_condition(conditions, context, type, true, NULL, NULL);
     json_t *condition = json_array_get(conditions, json_array_size(conditions) - 1);
     json_set_str(condition, "reason", reason);
-    json_set_str(condition, "message", message);
+    if (message)
+        json_set_str(condition, "message", message);
     return condition;
 }
 
@@ -313,7 +360,7 @@ static void add_resize(json_t *conditions, const struct kubelet_pod *pod,
 }
 
 static void add_restarting(json_t *conditions, const struct kubelet_pod *pod,
-                           const struct pod_status_context *context)
+                           const struct pod_status_context *context, const char *final_reason)
 {
     static const char type[] = "AllContainersRestarting";
     bool stopping = false;
@@ -323,7 +370,7 @@ static void add_restarting(json_t *conditions, const struct kubelet_pod *pod,
     if (stopping && !context->over)
         add_reasoned(conditions, context, type, "RestartAllContainersStarted", "a restart rule has matched");
     else if (needs_restart_of_all(context->object))
-        add_condition(conditions, context, type, false, NULL, NULL);
+        add_condition(conditions, context, type, false, final_reason, NULL);
 }
 
 REQUIRES(pod_locks)
@@ -360,6 +407,13 @@ static bool gates_open(struct buf *message, const struct pod_status_context *con
     return message->len == 0;
 }
 
+static const char *sandbox_problem(const struct kubelet_pod *pod)
+{
+    return pod->sandbox == POD_SANDBOX_NONE    ? "no pod sandbox exists"
+           : pod->sandbox == POD_SANDBOX_READY ? "pod sandbox has no IP address"
+                                               : "pod sandbox is not ready";
+}
+
 REQUIRES(pod_locks)
 static json_t *pod_conditions(const struct kubelet_pod *pod, const struct pod_status_context *context,
                               const char *phase)
@@ -371,16 +425,20 @@ static json_t *pod_conditions(const struct kubelet_pod *pod, const struct pod_st
     bool succeeded = strcmp(phase, "Succeeded") == 0, failed = strcmp(phase, "Failed") == 0;
     list_names(&incomplete, pod, true);
     list_names(&unready, pod, false);
-    bool initialized = pod->initialized || succeeded;
+    bool is_ready_to_start = pod->sandbox == POD_SANDBOX_READY && pod->ip;
     bool ready = unready.len == 0 && !succeeded && !failed;
     char *init_text mem_auto = mem_printf("containers with incomplete status: [%s]", buf_str(&incomplete));
     char *ready_text mem_auto = mem_printf("containers with unready status: [%s]", buf_str(&unready));
     const char *reason = succeeded ? "PodCompleted" : failed ? "PodFailed" : "ContainersNotReady";
     const char *message = succeeded || failed ? NULL : ready_text;
     char *unmet mem_auto = pod->unmet ? mem_printf(UNMET_FORMAT, pod->unmet->what) : NULL;
-    add_condition(conditions, context, "PodReadyToStartContainers",
-                  pod->sandbox == POD_SANDBOX_READY && pod->ip, unmet ? pod->unmet->reason : NULL, unmet);
-    add_condition(conditions, context, "Initialized", initialized, "ContainersNotInitialized", init_text);
+    add_condition(conditions, context, "PodReadyToStartContainers", is_ready_to_start,
+                  unmet ? pod->unmet->reason : "PodSandboxNotReady", unmet ?: sandbox_problem(pod));
+    if (succeeded)
+        add_reasoned(conditions, context, "Initialized", "PodCompleted", NULL);
+    else
+        add_condition(conditions, context, "Initialized", pod->initialized || !has_init_containers(pod),
+                      "ContainersNotInitialized", init_text);
     bool open = gates_open(&gates, context);
     if (pod->sleep.saved || sleep_pod_is_asleep(context->object))
         add_condition(conditions, context, "Ready", false, "Asleep", NULL);
@@ -392,10 +450,10 @@ static json_t *pod_conditions(const struct kubelet_pod *pod, const struct pod_st
     else
         add_condition(conditions, context, "Ready", ready, reason, message);
     add_condition(conditions, context, "ContainersReady", ready, reason, message);
-    if (pod->evicted || pod->fence.ended) /* tells controllers that the pod did not fail by itself */
+    if (pod->is_disrupted)
         add_reasoned(conditions, context, "DisruptionTarget", "TerminationByKubelet", pod->end_message);
     add_resize(conditions, pod, context);
-    add_restarting(conditions, pod, context);
+    add_restarting(conditions, pod, context, succeeded || failed ? reason : NULL);
     add_scheduled(conditions, context);
     return conditions;
 }
@@ -452,11 +510,10 @@ static void add_containers(json_t *status, const struct kubelet_pod *pod,
                 json_object_set_new(status, pod_status_list(pod->containers[i]->kind), json_null());
         return;
     }
-    bool has_init = pod->container_count > 0 && pod->containers[0]->kind != POD_CONTAINER_APP;
     for (size_t i = 0; i < pod->container_count; i++) {
         const struct kubelet_container *c = pod->containers[i];
         json_array_append_new(json_array_ensure(status, pod_status_list(c->kind)),
-                              container_status(c, context, has_init));
+                              container_status(c, context));
     }
 }
 
@@ -464,19 +521,22 @@ json_t *pod_status(const struct kubelet_pod *pod, const struct pod_status_contex
 {
     json_t *status = json_object();
     const char *phase = pod_phase(pod, context);
-    const char *shown = shown_phase(pod, context, phase);
+    const char *shown =
+        has_ended(pod, context) && !is_final(phase) ? "Failed" : shown_phase(pod, context, phase);
     json_set_str(status, "phase", shown);
     json_set_int(status, "observedGeneration", json_int_or(0, context->object, "metadata", "generation"));
-    json_object_set_new(status, "conditions", pod_conditions(pod, context, phase));
     if (pod->end_reason && is_final(shown)) {
         json_set_str(status, "reason", pod->end_reason);
         json_set_str(status, "message", pod->end_message);
     }
+    set_time(status, "startTime", pod->start_us);
+    json_set_str(status, "qosClass", fields_qos(context->object));
+    if (pod->end_reason && pod->refusal_told && !pod->admitted) /* it was rejected */
+        return status;
+    json_object_set_new(status, "conditions", pod_conditions(pod, context, phase));
     add_unmet(status, pod, context->object);
     add_addresses(status, pod);
-    set_time(status, "startTime", pod->start_us);
     add_containers(status, pod, context);
-    json_set_str(status, "qosClass", fields_qos(context->object));
     return status;
 }
 

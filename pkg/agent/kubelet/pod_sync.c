@@ -31,6 +31,7 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define ROUNDS_MAX 16
 #define SECOND INT64_C(1000000)
@@ -182,6 +183,26 @@ bool pod_container_changed(const struct kubelet_container *c, const json_t *obje
     return c->now.outgrown || strcmp(hash, c->now.hash) != 0;
 }
 
+/* What decides whether it starts again once it has exited. */
+static struct pod_plan_container view_exit(const struct kubelet_container *c, const json_t *object)
+{
+    struct pod_plan_container view = {.kind = c->kind,
+                                      .state = c->now.state,
+                                      .exit_code = c->now.exit_code,
+                                      .changed = pod_container_changed(c, object),
+                                      .superseded = container_is_superseded(c),
+                                      .interrupted = c->now.interrupted || migrator_start_owed(c)};
+    if (!c->now.slept) /* after a sleep the pod's policy applies, which is Always */
+        restart_policy_own(&view, pod_container_spec(object, c));
+    return view;
+}
+
+bool pod_container_restarts(const struct kubelet_container *c, const json_t *object)
+{
+    struct pod_plan_container view = view_exit(c, object);
+    return pod_restarts(restart_policy_of(object), &view);
+}
+
 /* The count follows from the runtime's records, so a new kubelet continues a restart. Containers that the
  * restart itself stops have the earlier count, and so cause no further one. */
 static void count_restarts(struct kubelet_pod *pod, const json_t *object)
@@ -197,23 +218,15 @@ static void count_restarts(struct kubelet_pod *pod, const json_t *object)
 
 static void view_container(struct pod_plan_container *out, struct kubelet_container *c, const json_t *object)
 {
-    *out = (struct pod_plan_container){
-        .kind = c->kind,
-        .state = c->now.state,
-        .exit_code = c->now.exit_code,
-        .started_us = c->now.started_us,
-        .finished_us = c->now.finished_us,
-        .crashes = c->crashes,
-        .changed = pod_container_changed(c, object),
-        .former = c->now.former,
-        .superseded = container_is_superseded(c),
-        .interrupted = c->now.interrupted,
-        .has_post_start = json_at(pod_container_spec(object, c), "lifecycle", "postStart") != NULL,
-        .in_post_start = c->in_post_start,
-        .hook_failed = c->hook_failed,
-        .retry_us = pod_image_may_have_come(c) ? 0 : c->retry_us};
-    if (!c->now.slept) /* after a sleep the pod's policy applies, which is Always */
-        restart_policy_own(out, pod_container_spec(object, c));
+    *out = view_exit(c, object);
+    out->started_us = c->now.started_us;
+    out->finished_us = c->now.finished_us;
+    out->crashes = c->crashes;
+    out->former = c->now.former;
+    out->has_post_start = json_at(pod_container_spec(object, c), "lifecycle", "postStart") != NULL;
+    out->in_post_start = c->in_post_start;
+    out->hook_failed = c->hook_failed;
+    out->retry_us = pod_image_may_have_come(c) ? 0 : c->retry_us;
     pod_lock(c->pod);
     out->started = c->started;
     out->unhealthy = c->unhealthy;
@@ -221,11 +234,11 @@ static void view_container(struct pod_plan_container *out, struct kubelet_contai
     pod_unlock(c->pod);
 }
 
-static void end_pod(struct turn *turn, const char *type, const char *reason, const char *message)
+static void end_pod(struct turn *turn, const char *type, struct pod_end end)
 {
     struct kubelet_pod *pod = turn->pod;
-    pod_record_end(pod, reason, message);
-    event_record(pod->kubelet->events, turn->object, type, reason, "%s", message);
+    pod_record_end(pod, end);
+    event_record(pod->kubelet->events, turn->object, type, end.reason, "%s", end.message);
 }
 
 /* What disk_pressure.c or memory_pressure.c wants of the pod; returns whether nothing is to stay of it once
@@ -238,12 +251,14 @@ static bool take_orders(struct turn *turn)
     pod->eviction = NULL;
     bool evicted = eviction && !pod->ended && !turn_deleting(turn);
     pod->clear = pod->clear || evicted;
-    if (evicted)
-        pod->evicted_grace_s = pod->eviction_grace_s;
+    enum eviction_cause cause = pod->eviction_cause;
     bool clear = pod->clear;
     pod_unlock(pod);
-    if (evicted)
-        end_pod(turn, EVENT_WARNING, POD_REASON_EVICTED, eviction);
+    if (evicted) {
+        pod->evicted_grace_s = cause == EVICTION_SOFT ? pod->kubelet->settings.soft_pod_grace_s : 0;
+        end_pod(turn, EVENT_WARNING,
+                (struct pod_end){POD_REASON_EVICTED, eviction, cause != EVICTION_OVER_LIMIT});
+    }
     return clear;
 }
 
@@ -256,13 +271,26 @@ static bool take_halt(struct turn *turn)
         return false;
     if (!pod->ended && !turn_deleting(turn) && pod_any_running(pod) &&
         restart_policy_of(turn->object) != POD_RESTART_ALWAYS)
-        end_pod(turn, EVENT_WARNING, "Terminated",
-                "Pod was terminated in response to imminent node shutdown.");
+        end_pod(turn, EVENT_WARNING,
+                (struct pod_end){"Terminated", "Pod was terminated in response to imminent node shutdown.",
+                                 true});
     pod_lock(pod);
     for (size_t i = 0; i < pod->container_count; i++)
         pod->containers[i]->ready = false;
     pod_unlock(pod);
     return true;
+}
+
+/* Until the API shows the end of a pod, only that record keeps the next kubelet from running it again. */
+static bool needs_end_record(const struct turn *turn)
+{
+    return turn->pod->end_reason && !turn_deleting(turn) && !kube_pod_terminal(turn->object);
+}
+
+static bool is_removed(const struct turn *turn)
+{
+    mem_auto char *dir = turn->pod->removed ? kubelet_pod_dir(turn->pod) : NULL;
+    return dir && (needs_end_record(turn) || access(dir, F_OK));
 }
 
 static void decide(struct turn *turn, struct pod_plan *plan)
@@ -286,7 +314,7 @@ static void decide(struct turn *turn, struct pod_plan *plan)
                                  .sandbox = pod->sandbox,
                                  .has_surplus_sandbox = pod->surplus_sandbox != NULL,
                                  .sandbox_retry_us = pod->sandbox_retry_us,
-                                 .removed = pod->removed,
+                                 .removed = is_removed(turn),
                                  .containers = containers,
                                  .container_count = pod->container_count,
                                  .now_us = clock_wall_us()};
@@ -295,8 +323,9 @@ static void decide(struct turn *turn, struct pod_plan *plan)
     pod_order_kills(pod, plan->stop_from);
     pod->initialized = plan->initialized || (plan->over && pod->initialized);
     if (plan->deadline_exceeded && !pod->end_reason)
-        end_pod(turn, EVENT_NORMAL, "DeadlineExceeded",
-                "Pod was active on the node longer than the specified deadline");
+        end_pod(turn, EVENT_NORMAL,
+                (struct pod_end){"DeadlineExceeded",
+                                 "Pod was active on the node longer than the specified deadline", false});
     if (plan->over && !view.deleting)
         pod->ended = true;
     if (plan->wake_us != INT64_MAX)
@@ -333,27 +362,31 @@ static void report_waiting(struct turn *turn, const struct pod_plan *plan)
     }
 }
 
+/* A deletion or an eviction leaves at least a second for the preStop hook. */
 static int64_t kill_grace(const struct turn *turn)
 {
     if (turn->gone)
-        return 0;
+        return 1;
     int64_t grace = json_int_or(30, turn->object, "spec", "terminationGracePeriodSeconds");
     if (turn->pod->evicted)
-        grace = (grace < turn->pod->evicted_grace_s ? grace : turn->pod->evicted_grace_s) ?: 1;
+        grace = grace < turn->pod->evicted_grace_s ? grace : turn->pod->evicted_grace_s;
     else
         grace = json_int_or(grace, turn->object, "metadata", "deletionGracePeriodSeconds");
+    if (!grace && (turn->pod->evicted || turn_deleting(turn)))
+        grace = 1;
     int64_t halt_us = shutdown_deadline_us(turn->pod->kubelet, turn->object);
     int64_t left = (halt_us - clock_mono_us()) / SECOND;
     return halt_us && left < grace ? left : grace;
 }
 
 /* Only where it decides about a restart, since the record costs a sync of the disk. */
-static void record_interruption(const struct turn *turn, struct kubelet_container *c)
+static void record_interruption(const struct turn *turn, struct kubelet_container *c,
+                                enum pod_kill_reason reason)
 {
     struct pod_plan_container view = {.kind = c->kind};
     restart_policy_own(&view, pod_container_spec(turn->object, c));
     enum pod_restart restart = view.own_restart ? view.restart : restart_policy_of(turn->object);
-    if (restart == POD_RESTART_ON_FAILURE && !turn->pod->ended && !turn->gone)
+    if ((restart == POD_RESTART_ON_FAILURE || reason == POD_KILL_CHANGED) && !turn->pod->ended && !turn->gone)
         pod_record_interruption(c);
 }
 
@@ -384,7 +417,7 @@ static void kill_container(struct turn *turn, const struct pod_action *action)
     } else {
         snprintf(message, sizeof(message), "Stopping container %s", c->name);
     }
-    record_interruption(turn, c);
+    record_interruption(turn, c, action->reason);
     pod_kill_container(turn->pod, turn->object, c, grace, message);
 }
 
@@ -461,7 +494,7 @@ static bool act(struct turn *turn, const struct pod_action *action)
     case POD_ACTION_STOP_SURPLUS_SANDBOX:
         return stop_sandbox(turn, pod->surplus_sandbox);
     case POD_ACTION_REMOVE:
-        pod->removed = pod_remove_all(pod, turn->object) == 0;
+        pod->removed = pod_remove_all(pod, turn->object, needs_end_record(turn)) == 0;
         if (!pod->removed)
             turn_wake(turn, clock_wall_us() + 2 * SECOND);
         return pod->removed;
@@ -693,7 +726,7 @@ static void look_for_vanished(struct kubelet_pod *pod, int64_t due_us, int64_t *
 /* A pod that only the runtime knows: its object was deleted while no kubelet watched. */
 static int64_t remove_orphan(struct kubelet_pod *pod)
 {
-    if (pod_remove_all(pod, NULL))
+    if (pod_remove_all(pod, NULL, false))
         return clock_mono_us() + SECOND;
     log_info("kubelet", "removed pod %s/%s, which is no longer in the API", pod->namespace, pod->name);
     kubelet_pod_unlink(pod->kubelet, pod);

@@ -52,6 +52,12 @@ struct kubelet_container;
 /* The order in which pods end with their host; see shutdown.c. */
 enum halt_step { HALT_ORDINARY, HALT_CRITICAL_USERS, HALT_DRIVERS, HALT_STEPS };
 
+enum eviction_cause {
+    EVICTION_HARD,
+    EVICTION_SOFT,       /* no hard threshold is crossed, so the pod gets time to terminate */
+    EVICTION_OVER_LIMIT, /* its own, so this is no disruption */
+};
+
 /* One run of a container, as the runtime knows it. Wall-clock microseconds. */
 struct kubelet_instance {
     char *id; /* NULL: none */
@@ -179,10 +185,10 @@ struct kubelet_pod {
     /* When to look whether the object, which was not deleted as pods are, is really gone; monotonic, 0: it is
      * there. While two parts of a cut cluster become one, an object may be away for a moment. */
     int64_t vanish_due_us UNDER_POD_LOCK;
-    bool volumes_dirty UNDER_POD_LOCK;       /* a config map or secret changed, or the clock moved */
-    char *eviction UNDER_POD_LOCK;           /* why the pod has to go; NULL: it may stay */
-    int64_t eviction_grace_s UNDER_POD_LOCK; /* the most that it gets then; 0: a second */
-    bool clear UNDER_POD_LOCK;               /* nothing of the ended pod is to stay on the disk */
+    bool volumes_dirty UNDER_POD_LOCK; /* a config map or secret changed, or the clock moved */
+    char *eviction UNDER_POD_LOCK;     /* why the pod has to go; NULL: it may stay */
+    enum eviction_cause eviction_cause UNDER_POD_LOCK;
+    bool clear UNDER_POD_LOCK; /* nothing of the ended pod is to stay on the disk */
     /* By the ID in an exit event: how many listings have not shown it yet. May be NULL. */
     json_t *exits UNDER_POD_LOCK;
     _Atomic uint64_t checksum;         /* of the last listing */
@@ -210,7 +216,8 @@ struct kubelet_pod {
     bool ended;
     bool told; /* a former kubelet has said how it ended */
     bool evicted;
-    int64_t evicted_grace_s; /* eviction_grace_s at that time */
+    bool is_disrupted;       /* it was ended through no fault of its own */
+    int64_t evicted_grace_s; /* the most that it gets then; 0: a second */
     atomic_bool admitted;    /* read by others too */
     bool refusal_told;
     atomic_bool removed; /* read by others too */
@@ -363,7 +370,8 @@ int pod_ask_guard(const struct kubelet_pod *pod, const json_t *object, struct er
 int pod_sandbox_refresh(struct kubelet_pod *pod);
 /* Stops a container with its hook and the pod's grace period, if it still runs; waits for that. */
 int pod_end_container(struct kubelet_container *c, const json_t *object, const char *id, struct err *err);
-int pod_remove_all(struct kubelet_pod *pod, const json_t *object);
+/* With keeps_record, the record of its end stays in its otherwise empty directories. */
+int pod_remove_all(struct kubelet_pod *pod, const json_t *object, bool keeps_record);
 void instance_clear(struct kubelet_instance *instance);
 void probe_container_resumed(struct kubelet_container *c, const json_t *spec, struct probe_history history);
 void probe_container_ended(struct kubelet_container *c);

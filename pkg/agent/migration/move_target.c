@@ -247,7 +247,7 @@ int move_clear(struct kubelet_pod *pod, const json_t *object, struct err *err)
             (processes_signal(object, c->now.id, SIGKILL, err) || processes_thaw(object, c->now.id, err)))
             return err->code;
     }
-    if (pod_remove_all(pod, NULL))
+    if (pod_remove_all(pod, NULL, false))
         return err_set(err, ERR_UNAVAILABLE, "the previous instance of the pod cannot be removed yet");
     for (size_t i = 0; i < pod->container_count; i++)
         if (move_carries(pod->containers[i]) && pod->containers[i]->now.id)

@@ -163,10 +163,13 @@ static int mount_huge_pages(const json_t *pod, const char *medium, const char *p
     return 0;
 }
 
-/* The least of its sizeLimit, the pod's limit and the node's memory; 0: none is known. */
+/* The least of its sizeLimit, the pod's limit with its overhead, and the node's memory; 0: none is known. */
 static int64_t size_in_memory(const struct fields_context *fields, int64_t size_limit)
 {
-    const int64_t bounds[] = {pod_memory_limit(fields->pod), fields->node_memory_bytes};
+    int64_t limit = pod_memory_limit(fields->pod);
+    int64_t overhead =
+        limit ? pod_resource_milli(json_at(fields->pod, "spec"), "overhead", "memory") / 1000 : 0;
+    const int64_t bounds[] = {limit + overhead, fields->node_memory_bytes};
     int64_t size = size_limit;
     for (size_t i = 0; i < sizeof(bounds) / sizeof(*bounds); i++)
         if (bounds[i] > 0 && (!size || bounds[i] < size))

@@ -142,7 +142,7 @@ int64_t dra_check(struct kubelet_pod *pod, const json_t *object)
     if (left_us > 0)
         return clock_wall_us() + left_us;
     kubelet_evict(
-        k, object,
+        k, object, EVICTION_HARD,
         mem_printf(
             "The ResourceClaim %s no longer has the devices for which the pod was scheduled to this node.",
             dra_claim_name(object, lost)));

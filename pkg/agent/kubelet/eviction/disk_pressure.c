@@ -157,12 +157,7 @@ static char *eviction_message(const struct disk_usage *usage, const struct disk_
     return buf_steal(&text);
 }
 
-void kubelet_evict(struct kubelet *k, const json_t *object, char *message)
-{
-    kubelet_evict_for_pressure(k, object, message, false);
-}
-
-void kubelet_evict_for_pressure(struct kubelet *k, const json_t *object, char *message, bool is_soft)
+void kubelet_evict(struct kubelet *k, const json_t *object, enum eviction_cause cause, char *message)
 {
     kubelet_lock(k);
     struct kubelet_pod *pod = kubelet_pod_find(k, kube_uid(object));
@@ -170,7 +165,7 @@ void kubelet_evict_for_pressure(struct kubelet *k, const json_t *object, char *m
         pod_lock(pod);
         free(pod->eviction);
         pod->eviction = mem_strdup(message);
-        pod->eviction_grace_s = is_soft ? k->settings.soft_pod_grace_s : 0;
+        pod->eviction_cause = cause;
         pod_unlock(pod);
         pool_schedule(k->pool, &pod->task, 0);
     }
@@ -194,7 +189,8 @@ static void evict_worst(struct kubelet *k, const struct disk_state *state)
                                                                           : "nodefs.inodesFree");
         struct disk_state hard = *state;
         hard.least = &k->thresholds[state->least - k->disk_least];
-        kubelet_evict_for_pressure(k, worst->object, eviction_message(worst, state), !disk_is_starved(&hard));
+        kubelet_evict(k, worst->object, disk_is_starved(&hard) ? EVICTION_HARD : EVICTION_SOFT,
+                      eviction_message(worst, state));
     }
     disk_usage_free(usages, count);
 }
@@ -221,7 +217,7 @@ static void enforce_limits(struct kubelet *k)
     for (size_t i = 0; i < count; i++) {
         char *excess = disk_usage_excess(&usages[i]);
         if (excess)
-            kubelet_evict(k, usages[i].object, excess);
+            kubelet_evict(k, usages[i].object, EVICTION_OVER_LIMIT, excess);
     }
     disk_usage_free(usages, count);
 }

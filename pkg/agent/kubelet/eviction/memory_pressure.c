@@ -131,7 +131,7 @@ static void evict_worst(struct kubelet *k, enum pressure_kind kind, const struct
     k->victim = mem_strdup(kube_uid(worst));
     k->victim_us = clock_mono_us();
     kubelet_metrics_evicted(kind == PRESSURE_MEMORY ? "memory.available" : "pid.available");
-    kubelet_evict_for_pressure(k, worst, message_of(kind, supply), is_soft(supply));
+    kubelet_evict(k, worst, is_soft(supply) ? EVICTION_SOFT : EVICTION_HARD, message_of(kind, supply));
 }
 
 /* Until all pods are known, and while the last one that was evicted has anything left, such as volumes in

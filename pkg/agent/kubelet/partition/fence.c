@@ -377,7 +377,7 @@ static void report_stop(struct turn *turn)
              pod->name);
     if (restart_policy_of(turn->object) == POD_RESTART_ALWAYS)
         return;
-    pod_record_end(pod, POD_REASON_FENCED, FENCE_MESSAGE);
+    pod_record_end(pod, (struct pod_end){POD_REASON_FENCED, FENCE_MESSAGE, true});
 }
 
 /* The servers replace the pod of an agent only if it has this condition. It follows the watchdog's file. */

@@ -23,6 +23,7 @@
 #define SERVER_APP CONTAINER("app", "serve")
 #define HANGING_APP CONTAINER("app", "hang")
 #define SECOND_APP CONTAINER("second", "serve")
+#define DONE_APP CONTAINER("done", "exit")
 #define PRE_STOP HOOK("preStop", "drain")
 #define FAILING_POST_START HOOK("postStart", "false")
 
@@ -35,7 +36,8 @@ static struct scratch dir;
 static enum fault { CRASH, LOST_ANSWER } fault;
 static int points_left; /* until the fault; -1: it is over */
 static bool is_dead;
-static bool is_slow; /* requests that change something wait meanwhile */
+static bool is_offline; /* no write of a pod arrives */
+static bool is_slow;    /* requests that change something wait meanwhile */
 
 static bool fails(bool changes, bool is_done)
 {
@@ -52,7 +54,7 @@ static bool fails(bool changes, bool is_done)
 static int fail_write(bool is_done, struct err *err)
 {
     pthread_mutex_lock(&fake.lock);
-    bool failed = fails(false, is_done);
+    bool failed = is_offline || fails(false, is_done);
     pthread_mutex_unlock(&fake.lock);
     return failed ? fake_unavailable(err) : 0;
 }
@@ -108,6 +110,13 @@ void __wrap_cri_disconnect(struct cri_runtime *rt)
 static void delete_pod(void)
 {
     assert_int_equal(__real_client_delete(&api->base, &kube_pods, "default", "p", NULL, NULL), 0);
+}
+
+static void patch_pod(const json_t *patch)
+{
+    assert_int_equal(__real_client_patch(&api->base, &kube_pods, NULL, "default", "p", CLIENT_PATCH_STRATEGIC,
+                                         patch, NULL, NULL),
+                     0);
 }
 // NOLINTEND(bugprone-reserved-identifier)
 
@@ -468,7 +477,7 @@ static void evict(void)
     is_dead = true;
     pthread_mutex_unlock(&fake.lock);
     mem_auto char *record = mem_printf("%s/pods/%s/ended.json", dir.path, kube_uid(pod));
-    kubelet_evict(kubelet, pod, mem_strdup("The node was low on memory"));
+    kubelet_evict(kubelet, pod, EVICTION_HARD, mem_strdup("The node was low on memory"));
     for (int64_t until_us = clock_mono_us() + TIMEOUT_US; access(record, F_OK); usleep(500))
         assert_true(clock_mono_us() < until_us);
     json_auto_t *ended = await(kube_pod_terminal);
@@ -476,10 +485,79 @@ static void evict(void)
     expect_log("start app, stop app, ");
 }
 
+static void set_offline(bool offline)
+{
+    pthread_mutex_lock(&fake.lock);
+    is_offline = offline;
+    pthread_mutex_unlock(&fake.lock);
+}
+
+static bool has_lost_files(const json_t *pod)
+{
+    mem_auto char *name = mem_printf("pods/%s", kube_uid(pod));
+    return count_entries(name) <= 1;
+}
+
+static bool has_ended_without_trace(const json_t *pod)
+{
+    return kube_pod_terminal(pod) && count_entries("pods") + count_entries("pods-logs") == 0;
+}
+
+static void go_online(void)
+{
+    is_offline = false;
+}
+
+static void evict_offline(void)
+{
+    create_pod("'containers':[{" SERVER_APP "}]");
+    json_auto_t *pod = await(is_ready);
+    set_offline(true);
+    kubelet_evict(kubelet, pod, EVICTION_OVER_LIMIT, mem_strdup("It exceeds its limit"));
+    json_decref(await(has_lost_files));
+    restart_after(go_online);
+    json_auto_t *ended = await(has_ended_without_trace);
+    assert_string_equal(json_str(ended, "status", "reason"), "Evicted");
+    assert_null(kube_condition(ended, "DisruptionTarget"));
+    expect_log("start app, stop app, ");
+}
+
 static void test_an_eviction_survives_a_crash(void **state)
 {
     (void)state;
     live(evict, -1);
+    live(evict_offline, -1);
+}
+
+static bool has_completed_second(const json_t *pod)
+{
+    return json_at(json_array_get(json_at(pod, "status", "containerStatuses"), 1), "state", "terminated");
+}
+
+static bool has_restarted_app(const json_t *pod)
+{
+    return json_int_or(0, app_status(pod), "restartCount") > 0 &&
+           json_at(app_status(pod), "state", "running");
+}
+
+static void change_image(void)
+{
+    create_pod("'restartPolicy':'Never','containers':[{" SERVER_APP "},{" DONE_APP "}]");
+    json_decref(await(has_completed_second));
+    json_auto_t *patch = jq("{'spec':{'containers':[{'name':'app','image':'app:2','command':['serve']},"
+                            "{'name':'done','image':'app:2','command':['exit']}]}}");
+    patch_pod(patch);
+    json_decref(await(has_restarted_app));
+    remove_pod();
+    mem_auto char *log = copy_log();
+    if (strcmp(log, "start done, start app, stop app, start app, stop app, ") != 0)
+        expect_log("start app, start done, stop app, start app, stop app, ");
+}
+
+static void test_another_image_restarts_only_what_runs(void **state)
+{
+    (void)state;
+    live_with_each_fault(change_image);
 }
 
 static bool has_started_app(const json_t *pod)
@@ -577,6 +655,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_listing_that_lags_behind_an_exit_is_repeated),
     cmocka_unit_test(test_a_second_sandbox_is_stopped),
     cmocka_unit_test(test_an_eviction_survives_a_crash),
+    cmocka_unit_test(test_another_image_restarts_only_what_runs),
     cmocka_unit_test(test_post_start_delays_probes_and_containers_but_no_deletion),
     cmocka_unit_test(test_variables_in_a_probe),
     cmocka_unit_test(test_a_pod_has_a_status_while_its_sandbox_takes_long),
