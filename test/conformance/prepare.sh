@@ -1,4 +1,4 @@
-# The programs and images of the conformance tests, made once. Sourced by hack/conformance.
+# The programs and images of the conformance tests, made once. Sourced by hack/conformance and hack/lib/tool.
 
 CONFORMANCE=$TOOLS/conformance
 KUBERNETES_VERSION=$(awk '$2 == "k8s.io/kubernetes" { print $3 }' "$ROOT/test/conformance/go.mod")
@@ -23,6 +23,18 @@ conformance_build() {
     conformance_go build -o ../ k8s.io/kubernetes/test/images/{agnhost,nonewprivs} k8s.io/kubernetes/cmd/kubectl \
         k8s.io/sample-apiserver github.com/onsi/ginkgo/v2/ginkgo
     touch "$CONFORMANCE/built-$KUBERNETES_VERSION"
+}
+
+# Kubernetes' kubelet and control plane in build/tools/kubelet, for the twin test.
+kubelet_build() {
+    [ ! -e "$TOOLS/kubelet/built-$KUBERNETES_VERSION" ] || return 0
+    step "building the programs of Kubernetes $KUBERNETES_VERSION (a quarter of an hour on two cores)"
+    go_find
+    install -D -m 644 "$ROOT/test/conformance/go.mod" "$CONFORMANCE/module/go.mod"
+    GOTOOLCHAIN=auto conformance_go build -o "$TOOLS/kubelet/" k8s.io/kubernetes/cmd/{kubelet,kube-apiserver,kube-controller-manager}
+    unpack_package "$TOOLS/kubelet" etcd-server
+    ln -sf usr/bin/etcd "$TOOLS/kubelet/etcd"
+    touch "$TOOLS/kubelet/built-$KUBERNETES_VERSION"
 }
 
 # rootfs_add DIR PROGRAM...: programs of this host with their libraries, in the place of busybox's.
