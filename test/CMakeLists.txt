@@ -13,6 +13,7 @@ set_tests_properties(layers PROPERTIES LABELS unit)
 add_test(NAME lint_members COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_members.py)
 add_test(NAME api_diff COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/lint/test_api_diff.py)
 set_tests_properties(lint_members api_diff PROPERTIES LABELS unit)
+target_link_options(unit_node_stored_guard PRIVATE -Wl,--wrap=node_query_stored)
 target_compile_options(unit_mirror_fencing_model PRIVATE -O2) # its own code visits millions of states
 # Only these: a compiler's cache does not know what was compiled with another folder's name.
 foreach(program unit_cel_language unit_kind_cases unit_object_golden)

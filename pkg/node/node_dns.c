@@ -1,11 +1,11 @@
 /* Starts and stops the cluster DNS. */
-#include "node/node_internal.h"
+#include "node/node_processes.h"
 
 #include "base/log.h"
 #include "blob/peer_rpc.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "dns/dns.h"
+#include "dns/standby.h"
 #include "helpers/network.h"
 #include "helpers/pod_inspection.h"
 
@@ -64,9 +64,11 @@ int node_start_dns(struct node *node, struct err *err)
                                   .datagrams_fd = node->options.dns_fd};
     node->options.dns_fd = 0;
     int rc = dns_start(&node->dns, &options, err);
-    if (!rc)
-        peer_rpc_serve(node->neighbours, FAILED_NAMES_SERVICE, serve_failed_names, node->dns);
-    return rc;
+    if (rc)
+        return rc;
+    node->dns_port = dns_port(node->dns);
+    peer_rpc_serve(node->neighbours, FAILED_NAMES_SERVICE, serve_failed_names, node->dns);
+    return 0;
 }
 
 void node_stop_dns(struct node *node)
@@ -77,4 +79,20 @@ void node_stop_dns(struct node *node)
         node->next->dns_fd = dns_stop_for_next(node->dns);
     else
         dns_stop(node->dns);
+}
+
+void node_start_dns_standby(struct node *node)
+{
+    const struct dns_options options = {.address = node->dns_address,
+                                        .cluster_cidr = node->pod_ranges,
+                                        .service_cidr = node->service_cidr,
+                                        .data_dir = node->data_dir};
+    if (node->is_kubelet_process && node->dns_port)
+        node->dns_standby = dns_standby_start(&options, node->dns_port, node_query_stored, node);
+}
+
+void node_stop_dns_standby(struct node *node)
+{
+    dns_standby_stop(node->dns_standby);
+    node->dns_standby = NULL;
 }

@@ -17,8 +17,9 @@
 static const struct {
     const char *name;
     size_t offset, size;
-} texts[] = {TEXT(name),         TEXT(address),  TEXT(ips),         TEXT(external_ips),
-             TEXT(cluster_cidr), TEXT(pod_cidr), TEXT(dns_address), TEXT(record.cluster_domain)};
+} texts[] = {TEXT(name),         TEXT(address),      TEXT(ips),
+             TEXT(external_ips), TEXT(cluster_cidr), TEXT(pod_cidr),
+             TEXT(dns_address),  TEXT(service_cidr), TEXT(record.cluster_domain)};
 
 json_t *node_facts(const struct node *node)
 {
@@ -29,6 +30,8 @@ json_t *node_facts(const struct node *node)
         json_pack("{so ss ss si si}", "dataDir", json_string_nocheck(node->data_dir), "sealKey", key,
                   "bindAddress", o->bind_address, "peerPort", o->peer_port, "kubeletPort", o->kubelet_port);
     json_set_int(facts, "keyGeneration", node->key_generation);
+    json_set_int(facts, "dnsPort", node->dns_port);
+    json_set_str(facts, "podRanges", node->pod_ranges ?: "");
     for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++)
         json_set_str(facts, texts[i].name, (const char *)node + texts[i].offset);
     return facts;
@@ -43,6 +46,9 @@ void node_take_facts(struct node *node, const json_t *facts)
                  json_str_or_empty(facts, texts[i].name));
     free(node->data_dir);
     node->data_dir = mem_strdup(json_str_or_empty(facts, "dataDir"));
+    free(node->pod_ranges);
+    node->pod_ranges = mem_strdup(json_str_or_empty(facts, "podRanges"));
+    node->dns_port = (int)json_int_or(0, facts, "dnsPort");
     hex_decode(node->seal_key, sizeof(node->seal_key), json_str_or_empty(facts, "sealKey"));
     o->bind_address = json_str_or_empty(facts, "bindAddress");
     o->peer_port = (int)json_int_or(0, facts, "peerPort");

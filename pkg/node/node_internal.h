@@ -100,6 +100,8 @@ struct node {
     struct sleeper *sleeper;
     struct proxy *proxy;
     struct dns *dns;
+    struct dns_standby *dns_standby; /* only in the kubelet's process */
+    int dns_port;                    /* 0: it does not answer */
     struct ingress *ingress;
     struct node_vip *vip;
     struct extdns *extdns;
@@ -251,6 +253,8 @@ void node_start_trash(struct node *node);
 void node_stop_trash(struct node *node);
 int node_start_dns(struct node *node, struct err *err);
 void node_stop_dns(struct node *node);
+void node_start_dns_standby(struct node *node);
+void node_stop_dns_standby(struct node *node);
 int node_claim_pod_network(struct node *node, struct err *err);
 int node_start_runtime(struct node *node, struct err *err);
 void node_stop_runtime(struct node *node);

@@ -44,9 +44,10 @@ struct client *kubelet_process_client(struct node *node, const char *user, enum 
 
 int kubelet_process_guard_pod(void *node, const json_t *pod, const char *addresses, struct err *err)
 {
-    return ipc_call(process_of(node)->ipc,
-                    json_pack("{ss sO ss*}", "op", "guard", "pod", pod, "addresses", addresses), IPC_GIVE_UP,
-                    NULL, err);
+    int rc = ipc_call(process_of(node)->ipc,
+                      json_pack("{ss sO ss*}", "op", "guard", "pod", pod, "addresses", addresses),
+                      IPC_GIVE_UP, NULL, err);
+    return rc == ERR_UNAVAILABLE && node_stored_admits_pod(node, pod, addresses) ? 0 : rc;
 }
 
 void kubelet_process_release_volumes(void *node)
@@ -291,5 +292,6 @@ void kubelet_process_stop(struct kubelet_process *p, bool halts_pods)
     kubelet_gate_free(p->gate);
     json_decref(p->facts);
     free(p->node.data_dir);
+    free(p->node.pod_ranges);
     free(p);
 }

@@ -41,7 +41,7 @@ void kubelet_link_close(struct kubelet_link *link); /* NULL is fine */
 
 /* For node_client; ipc_client_free frees it. */
 struct client *kubelet_process_client(struct node *node, const char *user, enum node_rights rights);
-/* As proxy_guard_pod. ERR_UNAVAILABLE: the control plane does not respond. */
+/* As proxy_guard_pod. ERR_UNAVAILABLE: the control plane does not respond, and the pod needs it. */
 int kubelet_process_guard_pod(void *node, const json_t *pod, const char *addresses, struct err *err);
 void kubelet_process_release_volumes(void *node); /* calls node_release_volumes in the control plane */
 
@@ -61,5 +61,13 @@ void kubelet_ops_serve(const struct api_kubelet_ops *ops, void *kubelet, const j
 /* The `offline` of ipc_client_options: reads what a container needs to start from the node's datastore, in a
  * helper process. Any thread. */
 int node_read_stored(void *node, const struct client_request *request, json_t **out, struct err *err);
+/* The same for any resource: gets an object, or lists those of one or all namespaces. */
+int node_query_stored(void *node, const struct client_request *request, json_t **out, struct err *err);
+
+/* ---- node_stored_guard.c ---- */
+
+/* Whether the pod may run with these addresses although the rules of NetworkPolicies lack them. Any thread.
+ */
+bool node_stored_admits_pod(struct node *node, const json_t *pod, const char *addresses);
 
 #endif

@@ -86,7 +86,7 @@ int node_start_proxy(struct node *node, struct err *err)
                                     .peer_port = node->options.peer_port,
                                     .virtual_ips = node_vip_addresses(node->vip),
                                     .dns_address = node->dns ? node->dns_address : NULL,
-                                    .dns_port = node->dns ? dns_port(node->dns) : 0,
+                                    .dns_port = node->dns_port,
                                     .node_ips = node->ips,
                                     .policies = !(node->options.disabled & NODE_POLICY),
                                     .rules_lost = restore_ports,

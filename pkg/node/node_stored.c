@@ -48,7 +48,8 @@ static int read_objects(json_t *items, struct blockstore *store, const struct en
         rc = ops->get(snapshot, key, &stored, err) ?: add_object(items, keys, &stored, err);
     } else {
         buf_auto struct buf prefix = BUF_INIT;
-        key_encode(&prefix, key);
+        key_encode(&prefix, &(struct resource_key){key->group, key->resource,
+                                                   *key->namespace ? key->namespace : NULL, ""});
         struct state_iter *iter = ops->iter_begin(snapshot, prefix.data, prefix.len, NULL, 0);
         while (!rc && ops->iter_next(iter, &stored))
             rc = add_object(items, keys, &stored, err);
@@ -94,9 +95,13 @@ static bool is_needed_to_start(const struct client_request *r)
 
 int node_read_stored(void *node, const struct client_request *r, json_t **out, struct err *err)
 {
+    return is_needed_to_start(r) ? node_query_stored(node, r, out, err)
+                                 : err_set(err, ERR_UNAVAILABLE, "the node's control plane is not running");
+}
+
+int node_query_stored(void *node, const struct client_request *r, json_t **out, struct err *err)
+{
     static pthread_mutex_t one_helper = PTHREAD_MUTEX_INITIALIZER;
-    if (!is_needed_to_start(r))
-        return err_set(err, ERR_UNAVAILABLE, "the node's control plane is not running");
     const char *const argv[] = {"/proc/self/exe",
                                 NODE_STORED_COMMAND,
                                 ((struct node *)node)->data_dir,

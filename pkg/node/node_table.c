@@ -65,6 +65,8 @@ static const struct node_component rows[] = {
      .start = node_start_kubelet_client, .stop = node_stop_kubelet_client},
     {"kubelet", PODS, .with_kubelet = true, .serves_requests = true,
      .try_start = node_start_kubelet, .stop = node_stop_kubelet},
+    {"dns-standby", SERVER | PODS, .with_kubelet = true, .serves_requests = true,
+     .start = node_start_dns_standby, .stop = node_stop_dns_standby},
     {"kubelet-api", PODS, .serves_requests = true, .start = node_start_kubelet_api, .stop = node_stop_kubelet_api},
     {"metrics", .part = NODE_METRICS, .k3s_name = "metrics-server"},
     {"image-sharing", .part = NODE_IMAGE_SHARING, .k3s_name = "embedded-registry"},

@@ -1,14 +1,13 @@
 /* See dns.h. Watch callbacks write to the channel under the lock; one thread reads it, and supervises. */
 #include "dns/dns.h"
 
-#include "base/child.h"
 #include "base/clock.h"
-#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
 #include "codec/json.h"
 #include "dns/custom.h"
+#include "dns/dns_launch.h"
 #include "dns/dns_server.h"
 #include "dns/dns_sockets.h"
 #include "dns/reporter.h"
@@ -33,7 +32,6 @@
 #define MESSAGE_MAX_BYTES ((size_t)1 << 20)
 #define EXIT_POLLS 200
 #define THREAD_STACK (512 * 1024)
-#define KINDS (ZONE_NODE + 1)
 
 struct dns {
     struct dns_options options; /* without its texts */
@@ -51,8 +49,8 @@ struct dns {
     struct kind_watch {
         struct dns *dns;
         enum zone_kind kind;
-    } kinds[KINDS];
-    struct client_watch *watches[KINDS + 1];
+    } kinds[DNS_KINDS];
+    struct client_watch *watches[DNS_KINDS + 1];
 
     pthread_mutex_t lock; /* for what follows */
     pthread_cond_t answered;
@@ -100,14 +98,11 @@ static void note_synced(struct dns *dns, bool optional)
 static void on_object(void *arg, enum client_event event, const json_t *object)
 {
     const struct kind_watch *w = arg;
-    char key[ZONE_KEY_MAX];
     if (event == CLIENT_SYNCED) {
         note_synced(w->dns, w->kind == ZONE_NODE);
         return;
     }
-    zone_key(key, w->kind, object);
-    send_message(w->dns, json_pack("{ss so*}", "key", key, "records",
-                                   event == CLIENT_DELETED ? NULL : zone_records(w->kind, object)));
+    send_message(w->dns, dns_launch_records(w->kind, object, event == CLIENT_DELETED));
 }
 
 /* The node reads it too, so that it need not believe the server's account of its problems. */
@@ -128,16 +123,14 @@ static void on_custom(void *arg, enum client_event event, const json_t *object)
 
 static void watch(struct dns *dns)
 {
-    const struct client_resource *const resources[KINDS] = {&kube_services, &kube_endpointslices, &kube_pods,
-                                                            &kube_nodes};
     struct client *client = dns->options.client;
-    for (enum zone_kind kind = 0; kind < KINDS; kind++) {
+    for (enum zone_kind kind = 0; kind < DNS_KINDS; kind++) {
         dns->kinds[kind] = (struct kind_watch){dns, kind};
         dns->watches[kind] =
-            client_watch_start(client, resources[kind], NULL, NULL, on_object, &dns->kinds[kind]);
+            client_watch_start(client, dns_launch_resources[kind], NULL, NULL, on_object, &dns->kinds[kind]);
     }
-    dns->watches[KINDS] = client_watch_start(client, &kube_configmaps, CUSTOM_NAMESPACE,
-                                             "metadata.name=" CUSTOM_CONFIGMAP, on_custom, dns);
+    dns->watches[DNS_KINDS] = client_watch_start(client, &kube_configmaps, CUSTOM_NAMESPACE,
+                                                 "metadata.name=" CUSTOM_CONFIGMAP, on_custom, dns);
 }
 
 /* ---- one run of the server ---- */
@@ -151,13 +144,9 @@ static void *run_in_thread(void *fd)
 /* Takes fd. */
 static int spawn(struct dns *dns, int fd, struct err *err)
 {
-    const char *const argv[] = {"katena", DNS_SERVER_COMMAND, NULL};
-    int rc = 0;
-    if (!dns->options.own_process)
-        rc = thread_start(&dns->thread, THREAD("dns", .stack_size = THREAD_STACK), run_in_thread,
-                          (void *)(intptr_t)fd, err);
-    else if ((errno = child_start_detached(&dns->pid, argv, fd, -1)))
-        rc = err_set_errno(err, "cannot start the DNS server");
+    int rc = dns->options.own_process ? dns_launch_process(&dns->pid, fd, err)
+                                      : thread_start(&dns->thread, THREAD("dns", .stack_size = THREAD_STACK),
+                                                     run_in_thread, (void *)(intptr_t)fd, err);
     if (rc || dns->options.own_process)
         close(fd);
     return rc;
@@ -187,7 +176,7 @@ static int begin_run(struct dns *dns, struct err *err)
 
 static void end_run(struct dns *dns)
 {
-    for (size_t i = 0; i <= KINDS; i++)
+    for (size_t i = 0; i <= DNS_KINDS; i++)
         client_watch_stop(dns->watches[i]);
     if (dns->options.own_process) {
         kill(dns->pid, SIGKILL);
@@ -283,17 +272,8 @@ static void *supervise(void *arg)
 
 void dns_cleanup(const char *data_dir)
 {
-    struct flock lock = {.l_type = F_WRLCK};
-    int dir = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir < 0)
-        return;
-    bool found = !fcntl(dir, F_GETLK, &lock) && lock.l_type == F_RDLCK && lock.l_pid > 0;
-    close(dir);
-    mem_auto char *path = mem_printf("/proc/%d/comm", found ? lock.l_pid : 0);
-    buf_auto struct buf name = BUF_INIT;
-    if (!found || file_read(&name, path, NULL) || strcmp(buf_str(&name), DNS_SERVER_NAME "\n") != 0)
-        return;
-    for (int i = 0; i < EXIT_POLLS && !kill(lock.l_pid, SIGKILL); i++) /* its port is free when it has gone */
+    pid_t pid = dns_launch_find(data_dir);
+    for (int i = 0; pid && i < EXIT_POLLS && !kill(pid, SIGKILL); i++) /* its port is free when it has gone */
         usleep(1000);
 }
 
@@ -313,21 +293,13 @@ static void dns_free(struct dns *dns)
     free(dns);
 }
 
-static json_t *settings_of(const struct dns_options *o)
-{
-    return json_pack("{ss ss* ss* ss so* si ss}", "address", o->address, "clusterCIDR", o->cluster_cidr,
-                     "serviceCIDR", o->service_cidr, "domain", resolver_cluster_domain(), "dataDir",
-                     json_string(o->data_dir), "logLevel", (int)log_current_level(), "logFormat",
-                     log_current_format());
-}
-
 int dns_start(struct dns **out, const struct dns_options *options, struct err *err)
 {
     struct dns *dns = mem_alloc(sizeof(*dns));
     *dns = (struct dns){.options = {.client = options->client, .own_process = options->own_process},
                         .address = mem_strdup(options->address),
                         .root = mem_strdup(options->root ?: ""),
-                        .settings = settings_of(options),
+                        .settings = dns_launch_settings(options),
                         .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
                         .reporter = reporter_new(options->client),
                         .lock = PTHREAD_MUTEX_INITIALIZER,
@@ -335,8 +307,10 @@ int dns_start(struct dns **out, const struct dns_options *options, struct err *e
     struct err why = {0};
     if (dns->wake_fd < 0)
         err_set_errno(&why, "cannot start the DNS server");
+    int lock = dns_launch_lock(options->data_dir);
     dns_cleanup(options->data_dir);
     dns->port = dns_sockets_open(dns->sockets, options, &why);
+    dns_launch_unlock(lock);
     if (why.code || begin_run(dns, &why)) {
         dns_free(dns);
         return err_set(err, why.code, "%s", why.message);

@@ -53,6 +53,11 @@ static int listen_beside(int out[CHANNEL_SOCKETS], const char *served, int datag
     return out[1] < 0 ? 0 : port;
 }
 
+int dns_sockets_open_at(int out[CHANNEL_SOCKETS], const char *served, int port)
+{
+    return listen_beside(out, served, open_socket(served, SOCK_DGRAM, port));
+}
+
 /* A port that is the same after each restart, as long as nobody else has taken it: the kernel remembers for a
  * while where it sent a client's packets. */
 int dns_sockets_open(int out[CHANNEL_SOCKETS], const struct dns_options *o, struct err *err)
@@ -60,8 +65,7 @@ int dns_sockets_open(int out[CHANNEL_SOCKETS], const struct dns_options *o, stru
     uint32_t h = fnv32(o->data_dir, strlen(o->data_dir));
     int port = o->datagrams_fd ? listen_beside(out, o->address, o->datagrams_fd) : 0;
     for (uint32_t i = 0; !port && i < PORT_TRIES; i++)
-        port = listen_beside(out, o->address,
-                             open_socket(o->address, SOCK_DGRAM, PORT_FIRST + (int)((h + i) % PORT_COUNT)));
+        port = dns_sockets_open_at(out, o->address, PORT_FIRST + (int)((h + i) % PORT_COUNT));
     if (!port)
         err_set_errno(err, "cannot listen for DNS queries from pods");
     return port;
