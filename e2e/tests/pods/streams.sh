@@ -17,6 +17,12 @@ for websockets in true false; do
         done
     done
 done
+# So does a client that sends more input than the command reads.
+for websockets in true false; do
+    { yes || true; } | { KUBECTL_REMOTE_COMMAND_WEBSOCKETS=$websockets timeout 120 "$KUBECTL" -n "$NS" exec -i box -- head -c 4000000 /dev/zero || true; } |
+        { sleep 12 && wc -c; } >"slow.$websockets.endless.4000000" &
+    readers+=($!)
+done
 # So does a client whose pings are late.
 {
     "$KUBECTL" -n "$NS" exec box -- head -c 1000000 /dev/zero &

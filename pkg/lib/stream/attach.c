@@ -139,11 +139,14 @@ static bool attach_step(struct stream__attachment *a)
 
 static void *attach_main(void *arg)
 {
+    static const uint8_t goaway[16] = {0x80, 3, 0, 7, 0, 0, 0, 8}; /* as the runtime ends a connection */
     struct stream__attachment *a = arg;
     while (attach_step(a))
         ;
     if (a->ends[CLIENT].eof)
         stream__deliver(&a->ends[MAIN], a->ends[CLIENT].stop);
+    else if (is_over(a))
+        buf_append(&a->ends[CLIENT].out, goaway, sizeof(goaway));
     stream__linger(&a->ends[CLIENT], NULL);
     shutdown(a->ends[CLIENT].fd, SHUT_RDWR);
     return NULL;
@@ -151,11 +154,12 @@ static void *attach_main(void *arg)
 
 /* ---- opening ---- */
 
-static int connect_side(struct stream__attachment *a, int side, const char *url, const char *subprotocol,
-                        struct err *err)
+static int connect_side(struct stream__attachment *a, int side, const struct stream_request *request,
+                        const char *subprotocol, struct err *err)
 {
     struct buf rest buf_auto = BUF_INIT;
-    int fd = stream__connect(url, subprotocol, &rest, err);
+    int fd =
+        stream__connect(request, side == MAIN ? request->url : request->stderr_url, subprotocol, &rest, err);
     if (fd < 0)
         return fd;
     stream__end_init(&a->ends[side], fd);
@@ -214,11 +218,11 @@ int stream__attach(struct stream__attachment **out, const struct stream_request 
                    const char *subprotocol, struct err *err)
 {
     struct stream__attachment *a = mem_zalloc(sizeof(*a));
-    int rc = connect_side(a, APART, request->stderr_url, subprotocol, err);
+    int rc = connect_side(a, APART, request, subprotocol, err);
     if (!rc)
         rc = open_apart(a, err);
     if (!rc)
-        rc = connect_side(a, MAIN, request->url, subprotocol, err);
+        rc = connect_side(a, MAIN, request, subprotocol, err);
     if (!rc)
         rc = start(a, request->stop, err);
     if (rc < 0) {

@@ -6,6 +6,8 @@
 
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
+#include <sys/socket.h>
 
 #define FRAME_HEAD 8
 
@@ -30,36 +32,38 @@ static void relay_finish(struct stream__end ends[2], struct websocket_reader *re
 }
 
 /* One step, with so many bytes held back from the runtime; false: it is over. */
-static bool relay_step(struct stream__end ends[2], size_t held, bool drains)
+static bool relay_step(struct stream__end ends[2], size_t held)
 {
     ends[CLIENT].wanted = ends[UPSTREAM].out.len + held < STREAM_BACKLOG;
-    ends[UPSTREAM].wanted = drains || ends[CLIENT].out.len < STREAM_BACKLOG;
+    ends[UPSTREAM].wanted = ends[CLIENT].out.len < STREAM_BACKLOG;
     return stream__step(ends, 2) && !ends[CLIENT].eof && !ends[UPSTREAM].eof;
 }
 
-/* The runtime closes its socket when a command has ended, with output still in it. A ping that comes then
- * resets the connection, and that output is lost. So pings wait until all output has been read. For the ends
- * of streams, see stream__must_drain. */
+static size_t frame_size(const uint8_t head[FRAME_HEAD])
+{
+    return FRAME_HEAD + ((size_t)head[5] << 16 | (size_t)head[6] << 8 | head[7]);
+}
+
+/* Pings wait until all output has been read. Unlike input they can, so they never reset the connection, not
+ * even while the runtime is closing it (would_reset in stream.c). */
 struct sieve {
     struct buf in;  /* the beginning of a frame's head */
     size_t left;    /* of the frame that is passing */
     struct buf *to; /* where it goes */
-    struct buf pings, fins;
+    struct buf pings;
 };
 
 static void sift(struct sieve *s, const void *bytes, size_t len, struct stream__end ends[2])
 {
     static const char ping[FRAME_HEAD] = {'\x80', 3, 0, 6, 0, 0, 0, 4};
-    static const char empty_fin[] = {1, 0, 0, 0};
     struct stream__end *upstream = &ends[UPSTREAM];
     size_t at = 0;
     buf_append(&s->in, bytes, len);
     while (s->in.len - at >= (s->left ? 1 : FRAME_HEAD)) {
         const uint8_t *p = (const uint8_t *)s->in.data + at;
         if (!s->left) {
-            s->left = FRAME_HEAD + ((size_t)p[5] << 16 | (size_t)p[6] << 8 | p[7]);
-            bool is_fin = !(p[0] & 0x80) && !memcmp(p + 4, empty_fin, sizeof(empty_fin));
-            s->to = !memcmp(p, ping, FRAME_HEAD) ? &s->pings : is_fin ? &s->fins : &upstream->out;
+            s->left = frame_size(p);
+            s->to = !memcmp(p, ping, FRAME_HEAD) ? &s->pings : &upstream->out;
         }
         size_t n = s->left < s->in.len - at ? s->left : s->in.len - at;
         buf_append(s->to, p, n);
@@ -68,10 +72,6 @@ static void sift(struct sieve *s, const void *bytes, size_t len, struct stream__
     }
     if (at)
         buf_consume(&s->in, at);
-    if (s->fins.len && !s->left && (ends[CLIENT].eof || !stream__must_drain(&ends[CLIENT], upstream))) {
-        buf_append(&upstream->out, s->fins.data, s->fins.len);
-        buf_clear(&s->fins);
-    }
     int unread = 0;
     if (s->pings.len && !s->left && ioctl(upstream->fd, FIONREAD, &unread) == 0 && !unread) {
         buf_append(&upstream->out, s->pings.data, s->pings.len);
@@ -79,28 +79,54 @@ static void sift(struct sieve *s, const void *bytes, size_t len, struct stream__
     }
 }
 
+/* Finds the frame with which the runtime ends a connection in order. */
+struct goaway {
+    uint8_t head[FRAME_HEAD];
+    size_t passed; /* of the frame that is passing */
+    bool is_seen;
+};
+
+static void look_for_goaway(struct goaway *g, const char *bytes, size_t len)
+{
+    static const uint8_t type[] = {0x80, 3, 0, 7};
+    for (size_t at = 0, n; at < len; at += n) {
+        n = g->passed < FRAME_HEAD ? 1 : MIN(len - at, frame_size(g->head) - g->passed);
+        if (g->passed < FRAME_HEAD)
+            g->head[g->passed] = (uint8_t)bytes[at];
+        g->passed += n;
+        if (g->passed < frame_size(g->head))
+            continue;
+        g->is_seen |= !memcmp(g->head, type, sizeof(type));
+        g->passed = 0;
+    }
+}
+
 void stream__relay(const struct stream_request *request, int upstream_fd, const struct buf *rest)
 {
     struct stream__end ends[2];
     struct sieve sieve = {0};
+    struct goaway goaway = {0};
     relay_init(ends, request, upstream_fd);
     struct exit_guard guard;
     exit_guard_init(&guard, request->subprotocol);
     exit_guard_from_client(&guard, request->early, request->early_len);
     exit_guard_to_client(&guard, rest->data, rest->len, &ends[CLIENT].out);
+    look_for_goaway(&goaway, rest->data, rest->len);
     sift(&sieve, request->early, request->early_len, ends);
     bool going = true;
     while (going) {
-        going = relay_step(ends, sieve.pings.len + sieve.fins.len, sieve.fins.len && !sieve.left);
+        going = relay_step(ends, sieve.pings.len);
         sift(&sieve, ends[CLIENT].in, ends[CLIENT].got, ends);
         exit_guard_from_client(&guard, ends[CLIENT].in, ends[CLIENT].got);
         exit_guard_to_client(&guard, ends[UPSTREAM].in, ends[UPSTREAM].got, &ends[CLIENT].out);
+        look_for_goaway(&goaway, ends[UPSTREAM].in, ends[UPSTREAM].got);
     }
     exit_guard_free(&guard);
     buf_free(&sieve.in);
     buf_free(&sieve.pings);
-    buf_free(&sieve.fins);
     relay_finish(ends, NULL);
+    if (!goaway.is_seen) /* the client would wait for the end of its streams */
+        shutdown(request->client_fd, SHUT_WR);
 }
 
 /* Unpacks what the client sent; false: the WebSocket is at its end. */
@@ -135,7 +161,7 @@ void stream__tunnel(const struct stream_request *request, struct websocket_reade
         websocket_write(&ends[CLIENT].out, WEBSOCKET_BINARY, rest->data, rest->len);
     bool open = unwrap(ends, reader), going = true;
     while (open && going) {
-        going = relay_step(ends, 0, false);
+        going = relay_step(ends, 0);
         websocket_reader_feed(reader, ends[CLIENT].in, ends[CLIENT].got);
         open = unwrap(ends, reader);
         if (ends[UPSTREAM].got > 0)

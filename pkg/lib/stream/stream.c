@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "stream/tcp_peer.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -23,10 +24,8 @@
 /* What a client sent before it hung up is still passed on, as long as the runtime takes some of it within
  * this time. A client that is there has no such limit: it may be a pager that waits for a key. */
 #define STALL_MS 30000
-#define DRAIN_MAX (12 << 20) /* more than the buffers of a TCP connection hold */
-#define DRAIN_SLOTS 8        /* streams of the process that may buffer so much at once */
-#define DRAIN_PAUSES_US 2000000
-#define LOOK_MS 250 /* meanwhile, whether the node stops */
+#define OUTPUT_BUFFER (8 << 20) /* the kernel doubles it for its own accounting */
+#define LOOK_MS 250             /* meanwhile, whether the node stops */
 
 /* In the order of preference; each table ends with NULL. */
 static const char *const spdy_exec[] = {"v4.channel.k8s.io", "v3.channel.k8s.io", "v2.channel.k8s.io",
@@ -96,13 +95,18 @@ static bool parse_url(const char *url, char host[256], char port[8], const char 
     return true;
 }
 
-static int tcp_connect(const char *host, const char *port, struct err *err)
+/* A runtime that closes its socket with input unread resets the connection, and loses the output that it has
+ * not sent. So a command that may be given much input has a large buffer for its output. A terminal has none,
+ * since all of it would still be shown after Ctrl-C. */
+static int tcp_connect(const char *host, const char *port, bool has_bulk_input, struct err *err)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV}, *list = NULL;
     if (getaddrinfo(host, port, &hints, &list) != 0)
         return err_set(err, ERR_UNAVAILABLE, "no address for %s", host);
     int fd = socket(list->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     int one = 1;
+    if (fd >= 0 && has_bulk_input)
+        setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){OUTPUT_BUFFER}, sizeof(int));
     int rc = fd < 0 ? -1 : connect(fd, list->ai_addr, list->ai_addrlen);
     freeaddrinfo(list);
     if (rc != 0) {
@@ -136,14 +140,15 @@ static int read_answer(int fd, struct buf *answer, struct err *err)
     return 0;
 }
 
-int stream__connect(const char *url, const char *subprotocol, struct buf *rest, struct err *err)
+int stream__connect(const struct stream_request *stream, const char *url, const char *subprotocol,
+                    struct buf *rest, struct err *err)
 {
     char host[256], port[8];
     const char *path;
     struct buf request buf_auto = BUF_INIT;
     if (!parse_url(url, host, port, &path))
         return err_set(err, ERR_INVALID, "malformed address of a stream: %s", url);
-    int fd = tcp_connect(host, port, err);
+    int fd = tcp_connect(host, port, url == stream->url && stream->stdin_ && !stream->tty, err);
     if (fd < 0)
         return fd;
     buf_printf(&request,
@@ -159,8 +164,19 @@ int stream__connect(const char *url, const char *subprotocol, struct buf *rest, 
     return rc;
 }
 
+/* The runtime closes its socket when a command has ended, with output still in it. Whatever is sent then
+ * resets the connection, and that output is lost. */
+static bool would_reset(int fd)
+{
+    int unread = 0;
+    return ioctl(fd, FIONREAD, &unread) == 0 && unread && tcp_peer_has_closed(fd);
+}
+
+/* False: it takes no more. */
 static bool flush(struct stream__end *end)
 {
+    if (end->out.len && would_reset(end->fd))
+        return false;
     while (end->out.len > 0) {
         ssize_t n = send(end->fd, end->out.data, end->out.len, MSG_NOSIGNAL | MSG_DONTWAIT);
         if (n < 0 && errno == EINTR)
@@ -187,19 +203,8 @@ void stream__end_init(struct stream__end *end, int fd)
     *end = (struct stream__end){.fd = fd, .in = mem_alloc(STREAM_CHUNK)};
 }
 
-static atomic_int drain_slots_taken;
-
-static bool take_drain_slot(struct stream__end *runtime)
-{
-    int taken = atomic_load(&drain_slots_taken);
-    while (!runtime->has_drain_slot && taken < DRAIN_SLOTS)
-        runtime->has_drain_slot = atomic_compare_exchange_weak(&drain_slots_taken, &taken, taken + 1);
-    return runtime->has_drain_slot;
-}
-
 void stream__end_free(struct stream__end *end)
 {
-    drain_slots_taken -= end->has_drain_slot;
     buf_free(&end->out);
     free(end->in);
 }
@@ -241,19 +246,6 @@ bool stream__step(struct stream__end *ends, size_t count)
             take(&ends[i]);
     }
     return true;
-}
-
-/* Reading may let a blocked command go on and end, so at first a short pause in the output does not count. */
-bool stream__must_drain(const struct stream__end *client, struct stream__end *runtime)
-{
-    int64_t now_us = clock_mono_us();
-    int wait_ms = runtime->drain_us && now_us - runtime->drain_us < DRAIN_PAUSES_US ? LOOK_MS : 0;
-    bool has_room =
-        client->out.len < STREAM_BACKLOG || (client->out.len < DRAIN_MAX && take_drain_slot(runtime));
-    bool has_more = has_room && !runtime->eof &&
-                    poll(&(struct pollfd){.fd = runtime->fd, .events = POLLIN}, 1, wait_ms) > 0;
-    runtime->drain_us = has_more ? runtime->drain_us ?: now_us : 0;
-    return has_more;
 }
 
 /* In our buffer and in the kernel's. */
@@ -337,7 +329,7 @@ static void join(const struct stream_request *request, struct websocket_reader *
     struct stream__attachment *attachment = NULL;
     const char *protocol = upstream_protocol(request);
     int fd = request->stderr_url ? stream__attach(&attachment, request, protocol, &err)
-                                 : stream__connect(request->url, protocol, &rest, &err);
+                                 : stream__connect(request, request->url, protocol, &rest, &err);
     if (fd < 0) {
         log_warn("stream", "%s", err.message);
         return;

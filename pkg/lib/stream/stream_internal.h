@@ -9,9 +9,10 @@
 
 #include <stdbool.h>
 
-/* Connects to the runtime's streaming server and upgrades to SPDY; *rest gets what came behind its answer.
- * Returns the socket, or a negative code. */
-int stream__connect(const char *url, const char *subprotocol, struct buf *rest, struct err *err);
+/* Connects to one of the stream's URLs at the runtime and upgrades to SPDY; *rest gets what came behind its
+ * answer. Returns the socket, or a negative code. */
+int stream__connect(const struct stream_request *stream, const char *url, const char *subprotocol,
+                    struct buf *rest, struct err *err);
 
 /* The same for an attachment whose stderr comes by stderr_url (attach.c). The socket is the caller's to
  * close; after that, *out, which is NULL on failure, is to be given to stream__detach. */
@@ -31,11 +32,9 @@ struct stream__end {
     bool wanted; /* there is room for what it sends */
     char *in;    /* STREAM_CHUNK bytes, of which the last step has filled got */
     size_t got;
-    bool eof;         /* it sends no more, and all of it was read */
-    bool gone;        /* it has hung up; there may be more to read */
-    bool deaf;        /* it takes no more; what it sent last, such as how a command ended, may still wait */
-    int64_t drain_us; /* of the runtime: since when stream__must_drain is true; 0: it is not */
-    bool has_drain_slot;     /* of the runtime: it is one of the few that may exceed STREAM_BACKLOG */
+    bool eof;  /* it sends no more, and all of it was read */
+    bool gone; /* it has hung up; there may be more to read */
+    bool deaf; /* it takes no more; what it sent last, such as how a command ended, may still wait */
     const atomic_bool *stop; /* of a client: as in its request */
 };
 
@@ -52,11 +51,6 @@ bool stream__step(struct stream__end *ends, size_t count);
 /* Sends the client what is left for it, however long it takes to read that. reader: NULL without WebSocket.
  */
 void stream__linger(struct stream__end *client, struct websocket_reader *reader);
-
-/* The runtime closes its socket when a command has ended, with output still in it. The end of the input would
- * then reset the connection, and that output would be lost. So it waits while this is true, and meanwhile the
- * output is read whether the client takes it or not. */
-bool stream__must_drain(const struct stream__end *client, struct stream__end *runtime);
 
 /* Sends the runtime what a client that has left had sent, as long as it takes some and *stop is false. */
 void stream__deliver(struct stream__end *runtime, const atomic_bool *stop);

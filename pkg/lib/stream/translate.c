@@ -43,7 +43,6 @@ struct translation {
     unsigned count;
     bool forwards; /* ports; else it is a command */
     bool base64;
-    bool ends_input; /* the client has closed stdin, and the runtime is yet to be told */
     bool v5;
     bool has_status; /* success is told, too */
     bool going;
@@ -88,9 +87,7 @@ static void close_channel(struct translation *t, unsigned channel)
 static void on_channel(struct translation *t, unsigned channel, const char *data, size_t len)
 {
     const struct channel *c = channel < t->count ? &t->channels[channel] : NULL;
-    if (channel == CHANNEL_CLOSE && t->v5 && len > 0 && data[0] == CHANNEL_STDIN && !t->forwards)
-        t->ends_input = true;
-    else if (channel == CHANNEL_CLOSE && t->v5 && len > 0)
+    if (channel == CHANNEL_CLOSE && t->v5 && len > 0)
         close_channel(t, (unsigned char)data[0]);
     else if (c && c->takes && !c->closed && len > 0)
         spdy_send(&t->spdy, c->stream, data, len, false);
@@ -237,21 +234,13 @@ static void send_written(struct translation *t)
     buf_clear(&t->spdy.out);
 }
 
-static void end_input(struct translation *t)
-{
-    t->ends_input = false;
-    close_channel(t, CHANNEL_STDIN);
-}
-
 static void run(struct translation *t)
 {
     struct stream__end *client = &t->ends[CLIENT], *upstream = &t->ends[UPSTREAM];
     while (t->going) {
-        if (t->ends_input && !stream__must_drain(client, upstream))
-            end_input(t);
         send_written(t);
         client->wanted = upstream->out.len < STREAM_BACKLOG;
-        upstream->wanted = t->ends_input || client->out.len < STREAM_BACKLOG;
+        upstream->wanted = client->out.len < STREAM_BACKLOG;
         if (!stream__step(t->ends, 2))
             break;
         websocket_reader_feed(t->reader, client->in, client->got);
@@ -266,8 +255,6 @@ static void run(struct translation *t)
         send_close(t, is_broken_off(t) ? WEBSOCKET_INTERNAL_ERROR : WEBSOCKET_NORMAL);
         stream__linger(client, t->reader);
     }
-    if (t->ends_input)
-        end_input(t);
     send_written(t);
     if (left)
         stream__deliver(upstream, client->stop);
