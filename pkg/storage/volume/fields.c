@@ -155,7 +155,7 @@ static void weigh(struct qos *qos, const json_t *owner)
         int64_t request = pod_resource_milli(resources, "requests", names[i]);
         int64_t limit = pod_resource_milli(resources, "limits", names[i]);
         qos->any = qos->any || request > 0 || limit > 0;
-        if (limit == 0 || (request != 0 && request != limit))
+        if (limit == 0 || (json_at(resources, "requests", names[i]) && request != limit))
             qos->guaranteed = false;
     }
 }

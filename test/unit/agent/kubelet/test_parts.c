@@ -50,6 +50,9 @@ static void test_quality_of_service(void **state)
     assert_string_equal(fields_qos(none), "BestEffort");
     assert_string_equal(fields_qos(full), "Guaranteed");
     assert_string_equal(fields_qos(some), "Burstable");
+    json_auto_t *zero = parse("{'spec':{'containers':[{'resources':{'limits':{'cpu':'1','memory':'1Gi'},"
+                              "'requests':{'cpu':'0','memory':'1Gi'}}}]}}");
+    assert_string_equal(fields_qos(zero), "Burstable");
     assert_int_equal(pod_config_oom_score(none, container, 4LL << 30), 1000);
     assert_int_equal(pod_config_oom_score(full, container, 4LL << 30), -997);
     assert_int_equal(pod_config_oom_score(some, container, 4LL << 30), 750);
