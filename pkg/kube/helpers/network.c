@@ -17,8 +17,11 @@ static const char *if_of(const char *text, enum ip_family family)
 
 const char *network_pod_ip(const json_t *pod, enum ip_family family)
 {
-    const char *first = if_of(json_str(pod, "status", "podIP"), family);
-    return first ? first : if_of(json_str(json_array_get(json_at(pod, "status", "podIPs"), 1), "ip"), family);
+    const json_t *list = json_at(pod, "status", "podIPs");
+    const char *found = if_of(json_str(pod, "status", "podIP"), family);
+    for (size_t i = 0; !found && i < json_array_size(list); i++)
+        found = if_of(json_str(json_array_get(list, i), "ip"), family);
+    return found;
 }
 
 const char *network_service_ip(const json_t *service, enum ip_family family)

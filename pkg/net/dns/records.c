@@ -248,11 +248,9 @@ static void add_pod_address(json_t *records, const json_t *pod, const char *text
 
 json_t *records_of_pod(const json_t *pod)
 {
-    json_t *records = json_object(), *all = json_at(pod, "status", "podIPs"), *item;
-    size_t i;
-    json_array_foreach(all, i, item) add_pod_address(records, pod, json_str(item, "ip"));
-    if (json_array_size(all) == 0)
-        add_pod_address(records, pod, json_str(pod, "status", "podIP"));
+    json_t *records = json_object();
+    for (enum ip_family family = 0; family < IP_FAMILIES; family++)
+        add_pod_address(records, pod, network_pod_ip(pod, family));
     return records;
 }
 

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "controller/network/endpoints_plan.h"
+#include "helpers/network.h"
 #include "helpers/sleep.h"
 
 #include <inttypes.h>
@@ -58,7 +59,8 @@ static void pod_text(struct buf *out, const json_t *pod)
 {
     uint64_t h = FNV64_START;
     h = digest_text(h, json_str_or_empty(pod, "status", "podIP"));
-    h = digest_text(h, json_str_or_empty(json_array_get(json_at(pod, "status", "podIPs"), 1), "ip"));
+    for (enum ip_family family = 0; family < IP_FAMILIES; family++)
+        h = digest_text(h, network_pod_ip(pod, family) ?: "");
     h = digest_text(h, json_str_or_empty(pod, "spec", "nodeName"));
     h = digest_text(h, json_str_or_empty(pod, "spec", "hostname"));
     h = digest_text(h, json_str_or_empty(pod, "spec", "subdomain"));

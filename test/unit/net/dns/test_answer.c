@@ -325,6 +325,15 @@ static void test_other_spellings(void **state)
     put(&zone, ZONE_POD, NAMED("old") ",\"status\":{\"podIP\":\"FD42::B\"}}");
     check(&zone, "fd42--b.default.pod.cluster.local.", "AAAA",
           "NOERROR\nfd42--b.default.pod.cluster.local. 5 IN AAAA fd42::b\n");
+    /* 0.11.0 has stored the former addresses of a pod behind its present ones. */
+    put(&zone, ZONE_POD,
+        NAMED("old") ",\"status\":{\"podIP\":\"10.42.0.9\",\"podIPs\":[{\"ip\":\"10.42.0.9\"},"
+                     "{\"ip\":\"10.42.0.8\"},{\"ip\":\"fd42::9\"}]}}");
+    check(&zone, "fd42--9.default.pod.cluster.local.", "AAAA",
+          "NOERROR\nfd42--9.default.pod.cluster.local. 5 IN AAAA fd42::9\n");
+    assert_null(zone_find(&zone, "10-42-0-8.default.pod.cluster.local"));
+    json_auto_t *present = zone_find(&zone, "10-42-0-9.default.pod.cluster.local");
+    assert_non_null(present);
     zone_free(&zone);
 }
 
