@@ -16,7 +16,7 @@ set_tests_properties(lint_members api_diff PROPERTIES LABELS unit)
 target_link_options(unit_node_stored_guard PRIVATE -Wl,--wrap=node_query_stored)
 target_compile_options(unit_mirror_fencing_model PRIVATE -O2) # its own code visits millions of states
 # Only these: a compiler's cache does not know what was compiled with another folder's name.
-foreach(program unit_cel_language unit_kind_cases unit_object_golden)
+foreach(program unit_cel_language unit_kind_cases unit_server_pod_updates unit_object_golden)
   target_compile_definitions(${program} PRIVATE KATENA_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 endforeach()
 

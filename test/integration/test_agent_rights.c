@@ -261,6 +261,11 @@ static void test_it_claims_no_addresses_of_others(void **state)
     }
     patches(&barn, 200, "pods/status", "barn",
             "{'status':{'podIP':'10.42.1.5','podIPs':[{'ip':'10.42.1.5'},{'ip':'fd00:0:0:1::5'}]}}");
+    /* What comes of a patch of 0.11.0 after a new sandbox. */
+    patches(&barn, 200, "pods/status", "barn",
+            "{'status':{'podIP':'10.42.1.6','podIPs':[{'ip':'10.42.1.6'},{'ip':'10.42.1.5'}]}}");
+    json_auto_t *pod = stored("pods", "barn");
+    assert_int_equal(json_array_size(json_at(pod, "status", "podIPs")), 1);
     claims(200, "192.0.2.9");
     claims(403, "192.0.2.1"); /* the endpoint of the API */
     patches(&server, 200, "nodes", "shed",

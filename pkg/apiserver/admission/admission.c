@@ -4,6 +4,7 @@
  */
 #include "admission/admission.h"
 #include "admission/admission_links.h"
+#include "admission/admission_pod_status.h"
 #include "admission/admission_rebind.h"
 #include "admission/agent_scope.h"
 #include "admission/allocate.h"
@@ -40,6 +41,7 @@ static const struct step {
     {FILL, CREATE, "", "*", admission_namespace},
     {FILL, CREATE, "", "*", admission_custom},
     {FILL, CREATE | UPDATE, "", "*/*", admission_agent_size},
+    {FILL, UPDATE, "", "pods/status", admission_pod_status},
     {FILL, ALL, "", "pods/*", admission_kubelet_pod},
     {FILL, ALL, "", "persistentvolumeclaims/*", admission_kubelet_claim},
     {FILL, CREATE | UPDATE, "", "nodes/*", admission_kubelet_node},
@@ -103,6 +105,7 @@ static const struct step {
     {VALIDATE, CREATE, CRD_GROUP, CRD_RESOURCE, admission_definition_scope},
     {VALIDATE, CREATE | UPDATE, "", "events", admission_event_rate},
     {VALIDATE, CREATE | UPDATE, "", "services", admission_external_ips},
+    {VALIDATE, UPDATE, "", "pods/status", admission_pod_status_valid},
     {VALIDATE, CREATE | UPDATE, "", "pods+", admission_limits_valid},
     {VALIDATE, CREATE | UPDATE, "", "persistentvolumeclaims", admission_limits_claim},
     {VALIDATE, CREATE | UPDATE, "", "persistentvolumes", admission_volume_cow},

@@ -5,6 +5,7 @@
 #include "client/kube.h"
 #include "codec/json_clone.h"
 #include "helpers/move.h"
+#include "kind/pod_update.h"
 #include "object/registry.h"
 
 #include <stdio.h>
@@ -45,18 +46,33 @@ static int refuse_binding(struct api_call *call, const char *format, const char 
                    why);
 }
 
+/* Frees the errors. */
+static int refuse_if_any(struct api_call *call, struct field_errors *errors, const json_t *binding)
+{
+    int rc = errors->count ? call_invalid_other(call, errors, "", "Binding", kube_name(binding)) : 0;
+    field_errors_free(errors);
+    return rc;
+}
+
+static int check_valid(struct api_call *call, const json_t *binding)
+{
+    struct field_errors errors = {0};
+    const char *name = kube_name(binding);
+    if (*name && *call->request->subresource && strcmp(name, call->request->name) != 0)
+        return err_set(&call->err, ERR_BAD_REQUEST, "name in URL does not match name in Binding object");
+    kind_rules(registry_by_resource("", "v1", "bindings"))->validate(&errors, binding, NULL);
+    return refuse_if_any(call, &errors, binding);
+}
+
 static int check_binding(struct api_call *call, const json_t *binding)
 {
     const char *name = json_str_or_empty(call->live, "metadata", "name");
     const char *node = json_str_or_empty(call->live, "spec", "nodeName");
     const char *uid = json_str_or_empty(binding, "metadata", "uid");
-    const char *target_kind = json_str_or_empty(binding, "target", "kind");
-    if (*target_kind && strcmp(target_kind, "Node") != 0)
-        return call_invalid_field(call, name, "FieldValueNotSupported", "target.kind",
-                                  "Unsupported value: \"%.64s\": supported values: \"Node\", \"<empty>\"",
-                                  target_kind);
-    if (!*json_str_or_empty(binding, "target", "name"))
-        return call_invalid_field(call, name, "FieldValueRequired", "target.name", "Required value");
+    bool strict;
+    int rc = call_check_version(call, binding, &strict);
+    if (rc)
+        return rc;
     if (*uid && strcmp(uid, json_str_or_empty(call->live, "metadata", "uid")) != 0)
         return refuse_binding(call, "pod %s has a different UID than the binding's %s", name, uid);
     if (json_at(call->live, "metadata", "deletionTimestamp"))
@@ -107,6 +123,26 @@ static json_t *copy_to_bind(json_t *live)
     return pod;
 }
 
+static void take_map(json_t *pod, const json_t *binding, const char *name)
+{
+    json_t *map = json_at(binding, "metadata", name);
+    if (json_object_size(map))
+        json_object_update(json_object_ensure(json_object_get(pod, "metadata"), name), map);
+}
+
+/* The labels of a migration's binding are its options. */
+static int take_metadata(struct api_call *call, json_t *pod, const json_t *binding)
+{
+    struct field_errors errors = {0};
+    take_map(pod, binding, "annotations");
+    if (!is_move(call))
+        take_map(pod, binding, "labels");
+    if (json_object_size(json_at(binding, "metadata", "annotations")))
+        validate_subresource(call->kind, "binding", pod, call->live, &errors);
+    pod_update_check_annotations(&errors, pod, call->live);
+    return refuse_if_any(call, &errors, binding);
+}
+
 /* As in Kubernetes, what a binding sets has no field manager. */
 int verbs_binding(struct api_call *call)
 {
@@ -115,16 +151,16 @@ int verbs_binding(struct api_call *call)
     if (!rc)
         rc = admission_of_action(call, ADMISSION_CREATE, binding, NULL);
     if (!rc)
-        rc = find_pod(call, binding);
+        rc = check_valid(call, binding) ?: find_pod(call, binding);
     if (!rc)
         rc = check_binding(call, binding);
     if (rc)
         return rc;
     json_auto_t *pod = copy_to_bind(call->live);
     json_object_set(json_object_ensure(pod, "spec"), "nodeName", json_at(binding, "target", "name"));
-    json_t *annotations = json_at(binding, "metadata", "annotations");
-    if (json_object_size(annotations) > 0)
-        json_object_update(json_object_ensure(json_object_get(pod, "metadata"), "annotations"), annotations);
+    rc = take_metadata(call, pod, binding);
+    if (rc)
+        return rc;
     set_scheduled(call, pod);
     if (is_move(call))
         json_set_str(kube_condition(pod, "PodScheduled"), "reason", MOVE_BOUND);

@@ -13,8 +13,9 @@ static void validate(struct field_errors *errors, const json_t *object, const js
     const char *kind = json_str_or_empty(object, "target", "kind");
     if (*kind && strcmp(kind, "Node") != 0)
         error_not_supported(errors, AT(at, "kind"), kind, kinds);
-    if (!*json_str_or_empty(object, "target", "name"))
-        error_required(errors, AT(at, "name"), "");
+    check_required_name(errors, AT(at, "name"), json_str_or_empty(object, "target", "name"),
+                        name_check_dns_subdomain);
+    check_template_metadata(errors, AT(NULL, "metadata"), json_object_get(object, "metadata"));
 }
 
 KIND_RULES(core_binding) = {

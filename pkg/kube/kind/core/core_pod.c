@@ -6,6 +6,7 @@
 #include "codec/json.h"
 #include "kind/claim.h"
 #include "kind/core/core_pod.h"
+#include "kind/pod_update.h"
 #include "object/condition.h"
 #include "object/patch/places.h"
 #include "object/pod_resources.h"
@@ -298,37 +299,12 @@ static void check_update(struct field_errors *errors, const struct where *at, co
     check_fixed(errors, at, now, before);
 }
 
-#define APPARMOR_ANNOTATION "container.apparmor.security.beta.kubernetes.io/"
-#define MIRROR_ANNOTATION "kubernetes.io/config.mirror"
-
-/* Reports the annotations of `from` that the kubelet obeys, and that `to` lacks, or has with another value.
- */
-static void check_annotations_kept(struct field_errors *errors, const json_t *from, const json_t *to,
-                                   bool adds)
+/* Clients from before pod-level resources omit them. */
+static void update(json_t *object, const json_t *live)
 {
-    const struct where *metadata = AT(NULL, "metadata"), *at = AT(metadata, "annotations");
-    const char *key;
-    json_t *value;
-    json_object_foreach(json_at(from, "metadata", "annotations"), key, value)
-    {
-        const json_t *other = json_at(to, "metadata", "annotations", key);
-        if (adds ? other != NULL : json_equal(value, other))
-            continue;
-        if (!strncmp(key, APPARMOR_ANNOTATION, strlen(APPARMOR_ANNOTATION)))
-            error_forbidden(errors, AT_KEY(at, key),
-                            adds ? "may not add AppArmor annotations"
-                                 : "may not remove or update AppArmor annotations");
-        else if (!strcmp(key, MIRROR_ANNOTATION))
-            error_forbidden(errors, AT_KEY(at, key),
-                            adds ? "may not add mirror pod annotation"
-                                 : "may not remove or update mirror pod annotation");
-    }
-}
-
-static void check_annotations_update(struct field_errors *errors, const json_t *object, const json_t *old)
-{
-    check_annotations_kept(errors, old, object, false);
-    check_annotations_kept(errors, object, old, true);
+    json_t *resources = json_at(live, "spec", "resources");
+    if (resources && !json_at(object, "spec", "resources"))
+        json_object_set_new(json_object_ensure(object, "spec"), "resources", json_deep_copy(resources));
 }
 
 static void validate(struct field_errors *errors, const json_t *object, const json_t *old)
@@ -338,8 +314,9 @@ static void validate(struct field_errors *errors, const json_t *object, const js
     check_pod_spec(errors, at, spec, true);
     check_image_text(errors, AT(at, "containers"), json_object_get(spec, "containers"));
     check_image_text(errors, AT(at, "initContainers"), json_object_get(spec, "initContainers"));
+    pod_update_check_annotations(errors, object, old);
     if (old) {
-        check_annotations_update(errors, object, old);
+        core_pod__validate_gated(errors, object, old);
         check_update(errors, at, spec, json_object_get(old, "spec"));
         return;
     }
@@ -350,25 +327,6 @@ static void validate(struct field_errors *errors, const json_t *object, const js
                         "cannot be set until all schedulingGates have been cleared");
 }
 
-static void validate_status(struct field_errors *errors, const json_t *object, const json_t *old)
-{
-    const struct where *at = AT(NULL, "status");
-    const struct where *conditions = AT(at, "conditions");
-    static const char *const system_conditions[] = {"PodScheduled", "Ready", "Initialized", NULL};
-    size_t i;
-    json_t *condition;
-    json_array_foreach(json_at(object, "status", "conditions"), i, condition)
-    {
-        const struct where *here = AT_INDEX(conditions, i);
-        if (!is_one_of(text_at(condition, "type"), system_conditions))
-            check_name(errors, AT(here, "Type"), text_at(condition, "type"), name_check_label_key);
-    }
-    if (strcmp(json_str_or_empty(object, "spec", "nodeName"), json_str_or_empty(old, "spec", "nodeName")) !=
-        0)
-        error_forbidden(errors, AT(at, "nodeName"), "may not be changed directly");
-    check_annotations_update(errors, object, old);
-}
-
 /* ---- Ephemeral containers ---- */
 
 static void validate_ephemeral(struct field_errors *errors, const json_t *object, const json_t *old)
@@ -377,6 +335,10 @@ static void validate_ephemeral(struct field_errors *errors, const json_t *object
     const json_t *now = json_object_get(spec, "ephemeralContainers");
     const struct where *at = AT(NULL, "spec");
     const struct where *list = AT(at, "ephemeralContainers");
+    if (json_at(old, "metadata", "annotations", POD_MIRROR_ANNOTATION)) {
+        error_forbidden(errors, at, "static pods do not support ephemeral containers");
+        return;
+    }
     json_auto_t *volumes = check_volumes(errors, AT(at, "volumes"), json_object_get(spec, "volumes"));
     size_t i;
     json_t *container;
@@ -481,9 +443,10 @@ KIND_RULES(core_pod) = {
     .name = name_check_dns_subdomain,
     .defaults = set_defaults,
     .create = create,
+    .update = update,
     .parts = parts,
     .validate = validate,
-    .status = validate_status,
+    .status = core_pod__validate_status,
     .warn = warn,
     .cells = table__pod_functions,
     .grace_s = grace_s,

@@ -18,11 +18,14 @@ static void take_member(json_t *to, const json_t *from, const char *name)
         json_object_del(to, name);
 }
 
-/* Containers that are not those of the Pod are taken as they are, and refused then. */
+/* Pod-level resources, and containers that are not those of the Pod, are taken as they are, and refused then.
+ */
 void core_pod__take_size(json_t *object, const json_t *sent)
 {
     json_t *spec = json_object_ensure(object, "spec"), *container;
     size_t i;
+    if (json_object_size(json_at(sent, "spec", "resources")))
+        take_member(spec, json_object_get(sent, "spec"), "resources");
     for (size_t l = 0; l < 2; l++) {
         json_auto_t *taken = json_array();
         json_array_foreach(json_at(sent, "spec", lists[l]), i, container)
@@ -123,7 +126,7 @@ static bool node_can(const json_t *pod)
 
 static const char *why_never(const json_t *pod)
 {
-    if (json_at(pod, "metadata", "annotations", "kubernetes.io/config.mirror"))
+    if (json_at(pod, "metadata", "annotations", POD_MIRROR_ANNOTATION))
         return "static pods cannot be resized";
     if (!strcmp(json_str_or_empty(pod, "spec", "os", "name"), "windows"))
         return "windows pods cannot be resized";
@@ -135,7 +138,7 @@ static const char *why_never(const json_t *pod)
 void core_pod__validate_size(struct field_errors *errors, const json_t *object, const json_t *old)
 {
     const struct where *at = AT(NULL, "spec");
-    const char *never = why_never(old), *class = core_pod__qos_class(old);
+    const char *never = why_never(object), *class = core_pod__qos_class(old);
     if (never) {
         error_forbidden(errors, at, never);
         return;

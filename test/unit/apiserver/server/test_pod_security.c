@@ -165,22 +165,24 @@ static void test_a_namespace_warns(void **state)
     api_fixture_close(&f);
 }
 
-/* It would apply to an ephemeral container of that name. */
+/* It would apply to an ephemeral container of that name. Only a pod with an owner may have it. */
 static void test_an_apparmor_annotation(void **state)
 {
     (void)state;
     struct api_fixture f;
     api_fixture_open(&f);
     label(&f, 200, "\"pod-security.kubernetes.io/enforce\":\"baseline\"");
-    api_fails(&f, 403,
-              "pods \"p\" is forbidden: violates PodSecurity \"baseline:latest\": forbidden AppArmor profile "
-              "(annotation "
-              "must not set AppArmor profile type to "
-              "\"container.apparmor.security.beta.kubernetes.io/debug=\"unconfined\"\")",
-              API_CREATE, "pods", "default", "",
-              "{\"metadata\":{\"name\":\"p\",\"annotations\":{\"container.apparmor.security.beta.kubernetes."
-              "io/debug\":"
-              "\"unconfined\"}},\"spec\":{\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]}}");
+    api_fails(
+        &f, 403,
+        "pods \"p\" is forbidden: violates PodSecurity \"baseline:latest\": forbidden AppArmor profile "
+        "(annotation "
+        "must not set AppArmor profile type to "
+        "\"container.apparmor.security.beta.kubernetes.io/debug=\"unconfined\"\")",
+        API_CREATE, "pods", "default", "",
+        "{\"metadata\":{\"name\":\"p\",\"annotations\":{\"container.apparmor.security.beta.kubernetes."
+        "io/debug\":"
+        "\"unconfined\"},\"ownerReferences\":[{\"apiVersion\":\"v1\",\"kind\":\"ConfigMap\",\"name\":\"o\","
+        "\"uid\":\"1\"}]},\"spec\":{\"containers\":[{\"name\":\"c\",\"image\":\"i\"}]}}");
     api_fixture_close(&f);
 }
 

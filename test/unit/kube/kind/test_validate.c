@@ -361,7 +361,9 @@ static void test_validate_pod_updates(void **state)
         {"Pod", ANNOTATED("a':'b"), ANNOTATED(APPARMOR "':'runtime/default"),
          "metadata.annotations[" APPARMOR "]: Forbidden: may not remove or update AppArmor annotations"},
         {"Pod", ANNOTATED("kubernetes.io/config.mirror':'x"), ANNOTATED("a':'b"),
-         "metadata.annotations[kubernetes.io/config.mirror]: Forbidden: may not add mirror pod annotation"},
+         "[metadata.annotations[kubernetes.io/config.mirror]: Forbidden: may not add mirror pod annotation, "
+         "metadata.annotations[kubernetes.io/config.mirror]: Invalid value: \"x\": must set spec.nodeName if "
+         "mirror pod annotation is set]"},
         {"Pod", POD("'containers':[{'name':'a','image':'c'}]"), ONE(""), ""},
         {"Pod", POD("'tolerations':[{'operator':'Exists'}],'containers':[{'name':'a','image':'b'}]"), ONE(""),
          ""},
