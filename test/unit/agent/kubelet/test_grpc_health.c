@@ -16,6 +16,8 @@ struct server {
     pthread_t thread;
     char grpc_status; /* '0': OK */
     char health;      /* a ServingStatus */
+    bool hangs;       /* it does not answer */
+    atomic_bool asked;
 };
 
 enum { FRAME_DATA = 0, FRAME_HEADERS = 1, FRAME_SETTINGS = 4, END_STREAM = 1, ACK = 1, END_HEADERS = 4 };
@@ -74,7 +76,8 @@ static void *serve(void *arg)
         put_frame(&out, FRAME_HEADERS, END_HEADERS, 1, headers.data, headers.len);
         put_frame(&out, FRAME_DATA, 0, 1, message, sizeof(message));
         put_frame(&out, FRAME_HEADERS, END_HEADERS | END_STREAM, 1, trailers.data, trailers.len);
-        if (asked)
+        s->asked = asked;
+        if (asked && !s->hangs)
             assert_int_equal(send(fd, out.data, out.len, MSG_NOSIGNAL), out.len);
         while (recv(fd, trailers.data, trailers.len, 0) > 0)
             ;
@@ -83,9 +86,9 @@ static void *serve(void *arg)
     return NULL;
 }
 
-static void expect(char grpc_status, char health, const char *wanted)
+/* A probe that is to be cancelled is so as soon as its request has arrived. */
+static void expect_of(struct server s, int64_t timeout_s, bool cancels, const char *wanted)
 {
-    struct server s = {.grpc_status = grpc_status, .health = health};
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t len = sizeof(address);
     struct err err = {0};
@@ -95,7 +98,8 @@ static void expect(char grpc_status, char health, const char *wanted)
     assert_int_equal(getsockname(s.fd, (struct sockaddr *)&address, &len), 0);
     assert_int_equal(pthread_create(&s.thread, NULL, serve, &s), 0);
     json_auto_t *action = json_pack("{s:i, s:s}", "port", ntohs(address.sin_port), "service", "web");
-    int rc = grpc_health(action, NULL, "127.0.0.1", (struct probe_limit){.timeout_s = 20}, &err);
+    int rc = grpc_health(action, NULL, "127.0.0.1",
+                         (struct probe_limit){timeout_s, cancels ? &s.asked : NULL}, &err);
     shutdown(s.fd, SHUT_RDWR);
     pthread_join(s.thread, NULL);
     close(s.fd);
@@ -104,6 +108,18 @@ static void expect(char grpc_status, char health, const char *wanted)
     assert_int_equal(rc == 0, !wanted);
     if (wanted)
         assert_string_equal(err.message, wanted);
+}
+
+static void expect(char grpc_status, char health, const char *wanted)
+{
+    expect_of((struct server){.grpc_status = grpc_status, .health = health}, 20, false, wanted);
+}
+
+static void test_a_call_without_an_answer_ends(void **state)
+{
+    (void)state;
+    expect_of((struct server){.hangs = true}, 20, true, "the probe was cancelled");
+    expect_of((struct server){.hangs = true}, 1, false, "timeout: health rpc did not complete within 1s");
 }
 
 static void test_answers(void **state)
@@ -130,6 +146,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_answers),
         cmocka_unit_test(test_no_server),
+        cmocka_unit_test(test_a_call_without_an_answer_ends),
     };
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
