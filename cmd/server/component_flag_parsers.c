@@ -7,6 +7,7 @@
 #include "base/timefmt.h"
 #include "envtest/features.h"
 #include "http/tls_suites.h"
+#include "settings.h"
 
 #include <fnmatch.h>
 #include <string.h>
@@ -147,6 +148,14 @@ int flag_parse_token_lifetime(const struct option_value *value, struct err *err)
         return err_set(err, ERR_INVALID, "takes a duration of at least 1h, not \"%s\"", value->text);
     value->arguments->profile.token_max_s = us / SECOND_US;
     return 0;
+}
+
+int flag_parse_token_extension(const struct option_value *value, struct err *err)
+{
+    bool is_off = value->arguments->profile.exact_token_expiry = settings_means(value->text, false);
+    return is_off || !*value->text || settings_means(value->text, true)
+               ? 0
+               : err_set(err, ERR_INVALID, "takes true or false, not \"%s\"", value->text);
 }
 
 /* The list keeps its default last, unless that is named. */

@@ -64,6 +64,7 @@ int flag_parse_admission_file(const struct option_value *value, struct err *err)
 int flag_parse_cipher_suites(const struct option_value *value, struct err *err);
 int flag_parse_tls_version(const struct option_value *value, struct err *err);
 int flag_parse_token_lifetime(const struct option_value *value, struct err *err);
+int flag_parse_token_extension(const struct option_value *value, struct err *err);
 int flag_parse_issuer(const struct option_value *value, struct err *err);
 int flag_parse_audiences(const struct option_value *value, struct err *err);
 int flag_parse_gates(const struct option_value *value, struct err *err);

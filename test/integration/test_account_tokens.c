@@ -1,7 +1,11 @@
 /* For how long, for whom, and with which objects a service account token is valid. */
 #include "api_admin.h"
 
+#include "context/profile.h"
 #include "request/authn.h"
+
+#define DAY_S 86400
+#define YEAR_S (365 * DAY_S)
 
 static struct api_fixture api;
 static struct err err;
@@ -121,6 +125,57 @@ static void test_the_token_of_a_pod_outlasts_the_node_of_a_server(void **state)
     assert_true(is_accepted(token, NULL, time(NULL)));
 }
 
+static json_t *request_for_pod(const char *name, int seconds, const char *audiences)
+{
+    if (!admin_has(&api, "pods", name))
+        admin_create(
+            &api, "pods",
+            "{'metadata':{'name':'%s'},'spec':{'nodeName':'n','containers':[{'name':'c','image':'i'}]}}",
+            name);
+    return request_token(jq("{'expirationSeconds':%d,'audiences':[%s],'boundObjectRef':{'apiVersion':'v1','"
+                            "kind':'Pod','name':'%s'}}",
+                            seconds, audiences, name));
+}
+
+/* For programs that read it only once. The status makes the kubelet replace it within the hour. */
+static void test_the_token_that_admission_adds_lasts_a_year(void **state)
+{
+    (void)state;
+    int64_t before_s = time(NULL);
+    json_auto_t *token = request_for_pod("once", 3607, "");
+    int64_t issued_s = expiry_s(token) - 3607;
+    assert_in_range(issued_s, before_s, time(NULL) + 1);
+    assert_true(is_accepted(token, NULL, issued_s + YEAR_S - 1));
+    assert_false(is_accepted(token, NULL, issued_s + YEAR_S));
+    admin_delete(&api, "pods", "once");
+    assert_false(is_accepted(token, NULL, issued_s));
+}
+
+static void test_no_other_token_is_extended(void **state)
+{
+    (void)state;
+    json_auto_t *hour = request_for_pod("other", 3600, ""),
+                *unbound = request_token(jq("{'expirationSeconds':3607}"));
+    mem_auto char *both = mem_printf("'%s','vault'", *api_profile()->audiences);
+    json_auto_t *shared = request_for_pod("other", 3607, both);
+    assert_false(is_accepted(hour, NULL, expiry_s(hour)));
+    assert_false(is_accepted(unbound, NULL, expiry_s(unbound)));
+    assert_true(is_accepted(shared, NULL, expiry_s(shared) - 1));
+    assert_false(is_accepted(shared, NULL, expiry_s(shared)));
+}
+
+/* A finalizer, or a node that is gone, may keep such a pod for ever. */
+static void test_the_extension_ends_with_the_grace_period_of_a_deleted_pod(void **state)
+{
+    (void)state;
+    json_auto_t *token = request_for_pod("stuck", 3607, "");
+    json_decref(admin_ask(&api, API_DELETE, "pods", "stuck", jq("{'gracePeriodSeconds':%d}", DAY_S)));
+    int64_t end_s = kube_time(admin_read(&api, "pods", "stuck", "metadata", "deletionTimestamp")) / 1000000;
+    assert_true(is_accepted(token, NULL, end_s + 60));
+    assert_false(is_accepted(token, NULL, end_s + 61));
+    assert_contains(err.message, "has been deleted");
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_an_expired_token_is_refused),
     cmocka_unit_test(test_a_token_from_the_future_is_refused),
@@ -128,5 +183,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_token_ends_with_the_object_that_it_is_bound_to),
     cmocka_unit_test(test_a_token_is_not_valid_for_a_new_account_of_the_same_name),
     cmocka_unit_test(test_the_token_of_a_pod_outlasts_the_node_of_a_server),
+    cmocka_unit_test(test_the_token_that_admission_adds_lasts_a_year),
+    cmocka_unit_test(test_no_other_token_is_extended),
+    cmocka_unit_test(test_the_extension_ends_with_the_grace_period_of_a_deleted_pod),
 };
 SHARED_MAIN(tests, set_up, tear_down)

@@ -34,6 +34,7 @@ check_fails Forbidden as_agent 1 get --raw /katena/v1/status
 token=$(nk 1 exec till -- cat /var/run/secrets/kubernetes.io/serviceaccount/token)
 pod_gets() { curl -s -o /dev/null -w '%{http_code}' --cacert agent.ca -H "Authorization: Bearer $token" https://10.99.0.1:6443/api; }
 check_equal "$(pod_gets)" 200
+check_equal "$(jq -R 'split(".")[1] | gsub("-"; "+") | gsub("_"; "/") | @base64d | fromjson | .exp - .iat' <<<"$token")" $((365 * 86400))
 
 check_fails "is an agent" at 1 node remove node2,node1 --compromised
 nk 1 patch node node2 -p '{"metadata": {"finalizers": ["example.com/stay"]}}'

@@ -82,8 +82,10 @@ echo "Services and tokens"
 check_fails DenyServiceExternalIPs k create -f - <<<'{apiVersion: v1, kind: Service, metadata: {name: s},
     spec: {ports: [{port: 80}], externalIPs: [192.0.2.1]}}'
 token=$(k create token default --duration 100h)
-check_equal "$(jq -Rr 'split(".")[1] | gsub("-"; "+") | gsub("_"; "/") | @base64d | fromjson | "\(.iss) \(.exp - .iat)"' <<<"$token")" \
-    "https://shop.example 7200"
+claims() { jq -Rr 'split(".")[1] | gsub("-"; "+") | gsub("_"; "/") | @base64d | fromjson | "\(.iss) \(.exp - .iat)"' <<<"$1"; }
+check_equal "$(claims "$token")" "https://shop.example 7200"
+check_equal "$(claims "$(k create token default --duration 3607s --bound-object-kind Pod --bound-object-name older)")" \
+    "https://shop.example 3607"
 review() { k create -o 'jsonpath={.status.authenticated}' -f - <<<"{apiVersion: authentication.k8s.io/v1, kind: TokenReview, spec: {token: $1}}"; }
 check_equal "$(review "$token")" true
 check_equal "$(review "$(k exec older -- cat /var/run/secrets/kubernetes.io/serviceaccount/token)")" true

@@ -5,12 +5,12 @@
 #include "admission/admission.h"
 
 #include "base/rand.h"
+#include "context/profile.h"
 #include "object/registry.h"
 
 #include <stdio.h>
 
 #define TOKEN_PATH "/var/run/secrets/kubernetes.io/serviceaccount"
-#define TOKEN_SECONDS 3607
 #define VOLUME_PREFIX "kube-api-access-"
 
 /* The account may be NULL: "default" is made by a controller a moment after its namespace, and a pod need
@@ -72,7 +72,7 @@ static bool mount_everywhere(json_t *spec, const char *list, const char *volume)
 
 static json_t *token_volume(const char *name)
 {
-    json_t *token = json_pack("{s:{s:i, s:s}}", "serviceAccountToken", "expirationSeconds", TOKEN_SECONDS,
+    json_t *token = json_pack("{s:{s:i, s:s}}", "serviceAccountToken", "expirationSeconds", API_POD_TOKEN_S,
                               "path", "token");
     json_t *ca = json_pack("{s:{s:s, s:[{s:s, s:s}]}}", "configMap", "name", "kube-root-ca.crt", "items",
                            "key", "ca.crt", "path", "ca.crt");

@@ -42,15 +42,19 @@ enum api_plugin {
 /* The ClusterRoleBinding by which allows_all works. */
 #define PROFILE_ALLOW_BINDING "katena:always-allow"
 
+/* The lifetime that the token volume of a pod asks for. The odd number marks its tokens for the extension. */
+#define API_POD_TOKEN_S 3607
+
 struct api_profile {
     unsigned plugins;  /* of enum api_plugin: those that are on */
     json_t *admission; /* of admission/admission_config.h; may be NULL */
     /* Of service account tokens, NULL-terminated and not empty. New tokens have the first issuer, and all
      * audiences unless they name their own. */
     const char *const *issuers, *const *audiences;
-    int64_t token_max_s; /* their longest lifetime; 0: any */
-    bool allows_all;     /* the bootstrap makes every user an administrator */
-    bool has_ingress;    /* the built-in one, so a new cluster gets Traefik's definitions */
+    int64_t token_max_s;     /* their longest lifetime; 0: any */
+    bool exact_token_expiry; /* not even those of API_POD_TOKEN_S are extended */
+    bool allows_all;         /* the bootstrap makes every user an administrator */
+    bool has_ingress;        /* the built-in one, so a new cluster gets Traefik's definitions */
     /* No kubelet will come, and Nodes are only objects. So there are no built-in StorageClasses, and no pod
      * is refused for what its Node lacks. */
     bool standalone;

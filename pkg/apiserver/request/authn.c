@@ -7,7 +7,9 @@
 #include "request/authn.h"
 
 #include "base/mem.h"
+#include "client/kube.h"
 #include "codec/json.h"
+#include "context/object_bytes.h"
 #include "context/profile.h"
 #include "ledger/versions.h"
 #include "request/revocations.h"
@@ -16,6 +18,8 @@
 
 #define GROUP_AUTHENTICATED "system:authenticated"
 #define GROUP_SERVICE_ACCOUNTS "system:serviceaccounts"
+#define DELETION_TIME "deletionTimestamp"
+#define DELETION_LEEWAY_S 60
 
 void api_identity_free(struct api_identity *identity)
 {
@@ -174,6 +178,28 @@ static int check_bound(struct api_server *server, const json_t *claims, struct e
     return 0;
 }
 
+/* The extension of a token ends with the grace period of its pod, which a finalizer or a lost node may keep
+ * for ever. The time that was requested is not shortened: the pod's node may yet revoke an eviction. */
+static int check_extension(struct api_server *server, const json_t *claims, int64_t now_s, struct err *err)
+{
+    if (now_s < json_int_or(INT64_MAX, claims, "kubernetes.io", "warnafter"))
+        return 0;
+    const struct state_store_ops *ops = ledger_store_ops(server->ledger);
+    const struct resource_key key = {"", "pods", json_str_or_empty(claims, "kubernetes.io", "namespace"),
+                                     json_str_or_empty(claims, "kubernetes.io", "pod", "name")};
+    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(server->ledger));
+    struct state_object stored;
+    bool may_be_deleted = !ops->get(snapshot, &key, &stored, NULL) &&
+                          memmem(stored.content, stored.content_len, DELETION_TIME, strlen(DELETION_TIME));
+    json_auto_t *pod = may_be_deleted ? object_parse(server, &stored, NULL) : NULL;
+    ops->snapshot_end(snapshot);
+    const char *end = json_str(pod, "metadata", DELETION_TIME);
+    return end && kube_time(end) / 1000000 + DELETION_LEEWAY_S < now_s
+               ? err_set(err, ERR_UNAUTHORIZED, "pod %s, which the token is bound to, has been deleted",
+                         key.name)
+               : 0;
+}
+
 bool authn_still_bound(struct api_server *server, const json_t *claims)
 {
     const char *serial = revocations_serial(claims);
@@ -228,7 +254,7 @@ int api_authn_token(struct api_server *server, const char *token, const char *co
         return err_set(err, ERR_UNAUTHORIZED, "token audiences do not include the requested one");
     code = check_times(claims, now_s, err);
     if (!code)
-        code = check_bound(server, claims, err);
+        code = check_bound(server, claims, err) ?: check_extension(server, claims, now_s, err);
     if (code)
         return code;
     identity_from_claims(out, claims);

@@ -14,6 +14,7 @@
 #define TOKEN_SECONDS_DEFAULT 3600
 #define TOKEN_SECONDS_MIN 600
 #define TOKEN_SECONDS_MAX (1LL << 32)
+#define TOKEN_SECONDS_EXTENDED (365 * 86400)
 
 static json_t *reference(const char *name, const char *uid)
 {
@@ -137,6 +138,19 @@ static int choose_lifetime(struct api_call *call, const json_t *spec, int64_t *s
     return 0;
 }
 
+/* The token of the volume that admission adds to a pod lasts longer than its request says, for programs that
+ * read it only once. As in Kubernetes, the longest lifetime does not limit that. */
+static bool is_extended(const json_t *spec, const json_t *kubernetes)
+{
+    const json_t *audiences = json_object_get(spec, "audiences");
+    for (size_t i = 0; i < json_array_size(audiences); i++)
+        if (!api_profile_has_audience(json_or_empty_(json_array_get(audiences, i))))
+            return false;
+    return !api_profile()->exact_token_expiry && json_object_get(kubernetes, "pod") &&
+           json_int_or(0, spec, "expirationSeconds") == API_POD_TOKEN_S;
+}
+
+/* The status has the requested expiry, by which kubelets replace the token. */
 static int answer(struct api_call *call, json_t *sent, const json_t *claims, const char *uid)
 {
     buf_auto struct buf text = BUF_INIT, token = BUF_INIT;
@@ -147,7 +161,7 @@ static int answer(struct api_call *call, json_t *sent, const json_t *claims, con
     mem_auto char *credential = mem_printf("JTI=%s", json_str_or_empty(claims, "jti"));
     call_annotate(call, "authentication.kubernetes.io/issued-credential-id", credential);
     char expires[TIMEFMT_MAX], now[TIMEFMT_MAX];
-    timefmt_seconds(expires, json_int_or(0, claims, "exp"));
+    timefmt_seconds(expires, call->now_us / 1000000 + json_int_or(0, sent, "spec", "expirationSeconds"));
     timefmt_seconds(now, call->now_us / 1000000);
     json_t *metadata = json_object_ensure(sent, "metadata");
     json_set_str(metadata, "name", call->request->name);
@@ -195,6 +209,10 @@ int verbs_token(struct api_call *call)
         rc = bind_to(call, ref, kubernetes);
     if (rc)
         return rc;
+    if (is_extended(spec, kubernetes)) {
+        json_set_int(kubernetes, "warnafter", call->now_us / 1000000 + seconds);
+        seconds = TOKEN_SECONDS_EXTENDED;
+    }
     json_auto_t *claims = make_claims(call, audiences, seconds, kubernetes);
     return answer(call, sent, claims, account.uid);
 }
