@@ -121,6 +121,16 @@ def cgroup_limits(t):
                    "[ $(cat /proc/self/oom_score_adj) = 999 -o $(cat /proc/self/oom_score_adj) = 1000 ] && echo killed early")
 
 
+@scenario(sources="pods_container_manager")
+def limit_of_whole_pod(t):
+    t.pod(container("app", **limits(memory="32Mi")), init=[container("init", "exit 0", **limits(memory="40Mi")), sidecar("side", **limits(memory="16Mi"))])
+    t.see("created")
+    t.disturb()
+    cgroups = t.batch.cluster.node.path("/sys/fs/cgroup")
+    pod = f"pod{t.object()['metadata']['uid']}"
+    t.note("limit", [file.read_text() for name in ("memory.limit_in_bytes", "memory.max") for file in cgroups.glob(f"**/{pod}/{name}")])
+
+
 @scenario(sources="runtimeclass")
 def runtime_class_with_overhead(t):
     t.create("RuntimeClass", "overhead", handler="runc", overhead={"podFixed": {"memory": "16Mi"}})

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "helpers/network.h"
 #include "kubelet/pod_status.h"
 #include "kubelet/pod_sync_internal.h"
 
@@ -100,15 +101,34 @@ static int patch_status(const struct kubelet_pod *pod, json_t *status, json_t **
                         CLIENT_PATCH_STRATEGIC, patch, answer, err);
 }
 
+/* Releases up to 0.11.0 added an address at each reboot. */
+static void remove_surplus_addresses(const struct turn *turn)
+{
+    json_auto_t *status = json_pack("{s[]}", "podIPs");
+    json_t *list = json_object_get(status, "podIPs");
+    const char *primary = json_str_or_empty(turn->object, "status", "podIP");
+    for (enum ip_family family = 0; family < IP_FAMILIES; family++) {
+        const char *ip = network_pod_ip(turn->object, family);
+        if (ip)
+            json_array_insert_new(list, strcmp(ip, primary) ? json_array_size(list) : 0,
+                                  json_pack("{ss}", "ip", ip));
+    }
+    if (json_array_size(list) < json_array_size(json_at(turn->object, "status", "podIPs")))
+        patch_status(turn->pod, status, NULL, &(struct err){0});
+}
+
 /* What a former kubelet has said of a pod's end stays: it knew why, and the runtime forgets. */
 bool turn_tell(struct turn *turn, const struct pod_plan *plan)
 {
     struct kubelet_pod *pod = turn->pod;
     struct err err;
     uint8_t hash[32];
-    if (turn->gone || turn->held || kubelet_pod_has_vanished(pod) ||
-        (pod->told && kube_pod_terminal(turn->object)))
+    if (turn->gone || turn->held || kubelet_pod_has_vanished(pod))
         return false;
+    if (pod->told && kube_pod_terminal(turn->object)) {
+        remove_surplus_addresses(turn);
+        return false;
+    }
     int64_t later_us = telling_us(turn);
     if (later_us) {
         turn_wake(turn, later_us);

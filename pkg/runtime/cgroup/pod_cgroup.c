@@ -19,6 +19,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <math.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
@@ -237,10 +238,12 @@ static int enable(const char *controllers, struct err *err)
                ?: write_value(root, "cgroup.subtree_control", controllers, err);
 }
 
-/* From 2…262144 shares to a weight of 1…10000. */
+/* From 2…262144 shares to a weight of 1…10000, with 100 for one CPU. runc 1.3.2 and later use this curve for
+ * the containers beside the pod. */
 static int64_t cpu_weight(const struct pod_limits *limits)
 {
-    return 1 + (limits->cpu_shares - 2) * 9999 / 262142;
+    double bits = log2((double)limits->cpu_shares);
+    return between(1, (int64_t)ceil(pow(10, (bits - 1) * (bits + 126) / 612)), 10000);
 }
 
 static int set_slice(const json_t *pod, const struct pod_limits *limits, struct err *err)
@@ -336,14 +339,11 @@ int64_t pod_memory_limit(const json_t *pod)
     return milli / 1000 + (milli % 1000 > 0);
 }
 
-/* The files of such a volume outlast the container that wrote them, and its cgroup. */
-static bool limits_memory_volume(const json_t *pod)
+/* Volumes in memory, /dev/shm and shared memory segments outlast the container that filled them, and its
+ * cgroup. Ephemeral containers have no limits. */
+static bool limits_memory(const json_t *pod)
 {
-    const json_t *volumes = json_at(pod, "spec", "volumes");
-    for (size_t i = 0; i < json_array_size(volumes); i++)
-        if (!strcmp(json_str_or_empty(json_array_get(volumes, i), "emptyDir", "medium"), "Memory"))
-            return pod_memory_limit(pod) > 0 && pod_cgroup_usable();
-    return false;
+    return pod_memory_limit(pod) > 0 && pod_cgroup_usable();
 }
 
 /* 0: it has no cgroup yet. */
@@ -366,7 +366,7 @@ static struct pod_limits limits_of_pod(const json_t *pod)
         int64_t cpu = between(0, pod_resources_total(spec, "requests", "cpu"), CPU_MILLI_MAX);
         limits.cpu_shares = between(CPU_SHARES_MIN, cpu * 1024 / 1000, CPU_SHARES_MAX);
     }
-    if (limits_memory_volume(pod) && memory_in_use(pod) < pod_memory_limit(pod))
+    if (limits_memory(pod) && memory_in_use(pod) < pod_memory_limit(pod))
         limits.memory = pod_memory_limit(pod);
     add_overhead(&limits, spec);
     return limits;
@@ -386,7 +386,7 @@ static int set_limits(const json_t *pod, struct err *err)
 int pod_cgroup_create(const json_t *pod, struct err *err)
 {
     char *dir mem_auto = NULL;
-    if (!has_limits(pod) && !limits_memory_volume(pod))
+    if (!has_limits(pod) && !limits_memory(pod))
         return 0;
     int rc = set_limits(pod, err);
     return rc || systemd || has_limits(pod) ? rc : make_group(pids_hierarchy(), pod, &dir, err);
@@ -394,7 +394,7 @@ int pod_cgroup_create(const json_t *pod, struct err *err)
 
 int pod_cgroup_set(const json_t *pod, struct err *err)
 {
-    return has_limits(pod) || (limits_memory_volume(pod) && pod_cgroup_own(pod)) ? set_limits(pod, err) : 0;
+    return has_limits(pod) || (limits_memory(pod) && pod_cgroup_own(pod)) ? set_limits(pod, err) : 0;
 }
 
 int pod_cgroup_limit_pids(const json_t *pod, int64_t max, struct err *err)

@@ -1,6 +1,6 @@
 /*
  * Converts requests and limits to cgroup values, and manages the cgroup of a pod with pod-level resources
- * (spec.resources), a limit of processes, or a memory limit and a volume in memory. Other pods have no cgroup
+ * (spec.resources), a limit of processes, or a memory limit for each container. Other pods have no cgroup
  * of their own.
  */
 #ifndef KATENA_CGROUP_POD_CGROUP_H

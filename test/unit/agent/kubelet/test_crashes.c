@@ -112,10 +112,10 @@ static void delete_pod(void)
     assert_int_equal(__real_client_delete(&api->base, &kube_pods, "default", "p", NULL, NULL), 0);
 }
 
-static void patch_pod(const json_t *patch)
+static void patch_pod(const char *subresource, const json_t *patch)
 {
-    assert_int_equal(__real_client_patch(&api->base, &kube_pods, NULL, "default", "p", CLIENT_PATCH_STRATEGIC,
-                                         patch, NULL, NULL),
+    assert_int_equal(__real_client_patch(&api->base, &kube_pods, subresource, "default", "p",
+                                         CLIENT_PATCH_STRATEGIC, patch, NULL, NULL),
                      0);
 }
 // NOLINTEND(bugprone-reserved-identifier)
@@ -546,7 +546,7 @@ static void change_image(void)
     json_decref(await(has_completed_second));
     json_auto_t *patch = jq("{'spec':{'containers':[{'name':'app','image':'app:2','command':['serve']},"
                             "{'name':'done','image':'app:2','command':['exit']}]}}");
-    patch_pod(patch);
+    patch_pod(NULL, patch);
     json_decref(await(has_restarted_app));
     remove_pod();
     mem_auto char *log = copy_log();
@@ -558,6 +558,36 @@ static void test_another_image_restarts_only_what_runs(void **state)
 {
     (void)state;
     live_with_each_fault(change_image);
+}
+
+static bool has_one_address(const json_t *pod)
+{
+    const json_t *list = json_at(pod, "status", "podIPs");
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(list); i++)
+        count += json_str(json_array_get(list, i), "ip") != NULL;
+    return count == 1;
+}
+
+static void pile_up_addresses(void)
+{
+    json_auto_t *patch = jq("{'status':{'podIPs':[{'ip':'10.42.0.2'},{'ip':'10.42.0.9'}]}}");
+    patch_pod("status", patch);
+}
+
+static void correct_addresses(void)
+{
+    create_pod("'restartPolicy':'Never','containers':[{" SHORT_APP "}]");
+    expect_end("Succeeded", 0);
+    restart_after(pile_up_addresses);
+    json_auto_t *pod = await(has_one_address);
+    assert_string_equal(json_str(json_array_get(json_at(pod, "status", "podIPs"), 0), "ip"), "10.42.0.2");
+}
+
+static void test_a_terminated_pod_loses_surplus_addresses(void **state)
+{
+    (void)state;
+    live(correct_addresses, -1);
 }
 
 static bool has_started_app(const json_t *pod)
@@ -656,6 +686,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_second_sandbox_is_stopped),
     cmocka_unit_test(test_an_eviction_survives_a_crash),
     cmocka_unit_test(test_another_image_restarts_only_what_runs),
+    cmocka_unit_test(test_a_terminated_pod_loses_surplus_addresses),
     cmocka_unit_test(test_post_start_delays_probes_and_containers_but_no_deletion),
     cmocka_unit_test(test_variables_in_a_probe),
     cmocka_unit_test(test_a_pod_has_a_status_while_its_sandbox_takes_long),
