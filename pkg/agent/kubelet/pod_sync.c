@@ -774,6 +774,8 @@ int64_t pod_sync(struct task *task)
     pod_lock(pod);
     turn.object = json_incref(pod->object);
     turn.gone = pod->gone;
+    pod->volumes_outdated |= pod->volumes_dirty; /* together with the object, whose labels may be the cause */
+    pod->volumes_dirty = false;
     pod_unlock(pod);
     if (!turn.object)
         return turn.gone ? remove_orphan(pod) : await_object(pod, look_us);

@@ -95,10 +95,8 @@ bool turn_prepare_volumes(struct turn *turn)
 void turn_refresh_volumes(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;
-    pod_lock(pod);
-    bool dirty = pod->volumes_dirty;
-    pod->volumes_dirty = false;
-    pod_unlock(pod);
+    bool dirty = pod->volumes_outdated;
+    pod->volumes_outdated = false;
     bool due = pod->volumes_due_us && clock_wall_us() >= pod->volumes_due_us;
     /* A volume that has failed has not said when it is due. */
     bool failed = pod->volume_failures && !kube_deleting(turn->object);

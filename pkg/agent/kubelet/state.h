@@ -206,7 +206,7 @@ struct kubelet_pod {
     int sandbox_failures;
     int64_t sandbox_retry_us;
     char *ip, *ips; /* the primary one; all, with a comma. Set under lock, since others read them */
-    bool volumes_ready;
+    bool volumes_ready, volumes_outdated;
     int volume_failures;
     unsigned volume_wakes;   /* the kubelet's wakes at the last of these */
     int64_t volume_retry_us; /* when the back-off ends, before which no further failure counts; monotonic */

@@ -6,6 +6,7 @@
  */
 #include "unit.h"
 
+#include "base/file.h"
 #include "fake_client.h"
 #include "fake_runtime.h"
 #include "json_text.h"
@@ -654,6 +655,33 @@ static void test_a_pod_has_a_status_while_its_sandbox_takes_long(void **state)
     live(wait_for_sandbox, -1);
 }
 
+static bool shows_label(const json_t *pod)
+{
+    mem_auto char *path =
+        mem_printf("%s/pods/%s/volumes/kubernetes.io~downward-api/d/labels", dir.path, kube_uid(pod));
+    buf_auto struct buf text = BUF_INIT;
+    return !file_read(&text, path, NULL) && strstr(buf_str(&text), "late");
+}
+
+static void label_during_sync(void)
+{
+    set_slow(true);
+    create_pod("'containers':[{" SERVER_APP "}],'volumes':[{'name':'d','downwardAPI':{'items':[{'path':'"
+                                            "labels','fieldRef':{'fieldPath':'metadata.labels'}}]}}]");
+    json_decref(await(is_being_created));
+    json_auto_t *patch = jq("{'metadata':{'labels':{'late':'true'}}}");
+    patch_pod(NULL, patch);
+    set_slow(false);
+    json_decref(await(shows_label));
+    remove_pod();
+}
+
+static void test_a_label_that_changes_during_a_sync_reaches_its_volume(void **state)
+{
+    (void)state;
+    live(label_during_sync, -1);
+}
+
 static bool is_refused(const json_t *pod)
 {
     return strstr(json_str_or_empty(app_status(pod), "state", "waiting", "message"), "invalid user ID") !=
@@ -690,6 +718,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_post_start_delays_probes_and_containers_but_no_deletion),
     cmocka_unit_test(test_variables_in_a_probe),
     cmocka_unit_test(test_a_pod_has_a_status_while_its_sandbox_takes_long),
+    cmocka_unit_test(test_a_label_that_changes_during_a_sync_reaches_its_volume),
     cmocka_unit_test(test_an_image_whose_user_wraps_around),
 };
 UNIT_MAIN(tests)
