@@ -11,9 +11,11 @@ import json
 import os
 import re
 import uuid
+from typing import ClassVar
+
+from hosts import NODE_ADDRESS, TEST_ADDRESS, Host, Machine, shell, until
 
 from api import Client
-from hosts import NODE_ADDRESS, TEST_ADDRESS, Host, Machine, shell, until
 
 # What is done to katena, and what is done to Kubernetes for the same outcome.
 DISTURBANCES = {"none": "none", "restart": "restart", "kill": "restart", "kill-kubelet": "restart", "kill-control": "none",
@@ -122,7 +124,7 @@ class Kubernetes(Cluster):
 
     manifests = "lib/kubelet/manifests"
     SOCKET = "/run/containerd/containerd.sock"
-    KUBELET = {
+    KUBELET: ClassVar = {
         "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration", "failSwapOn": False, "failCgroupV1": False,
         "protectKernelDefaults": True, "containerRuntimeEndpoint": f"unix://{SOCKET}", "makeIPTablesUtilChains": False,
         "clusterDNS": ["10.43.0.10"], "clusterDomain": "cluster.local", "maxPods": 250, "staticPodPath": f"/var/{manifests}",
@@ -132,9 +134,9 @@ class Kubernetes(Cluster):
         "syncFrequency": "10s", "volumeStatsAggPeriod": "10s", "fileCheckFrequency": "5s",
         "eventRecordQPS": 500, "eventBurst": 1000, "kubeAPIQPS": 500, "kubeAPIBurst": 1000}
     # The kubelet would set these for the whole host. It is shown files that have the values already.
-    SYSCTLS = {"vm/overcommit_memory": 1, "vm/panic_on_oom": 0, "kernel/panic": 10, "kernel/panic_on_oops": 1,
+    SYSCTLS: ClassVar = {"vm/overcommit_memory": 1, "vm/panic_on_oom": 0, "kernel/panic": 10, "kernel/panic_on_oops": 1,
                "kernel/keys/root_maxkeys": 1000000, "kernel/keys/root_maxbytes": 25000000}
-    NETWORK = {"cniVersion": "0.4.0", "name": "pods", "plugins": [
+    NETWORK: ClassVar = {"cniVersion": "0.4.0", "name": "pods", "plugins": [
         {"type": "bridge", "bridge": "cni0", "isGateway": True, "hairpinMode": True, "ipam": {
             "type": "host-local", "dataDir": "/run/cni", "ranges": [[{"subnet": "10.42.0.0/24"}]], "routes": [{"dst": "0.0.0.0/0"}]}},
         {"type": "portmap", "capabilities": {"portMappings": True}}]}

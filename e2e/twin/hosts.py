@@ -19,14 +19,14 @@ def shell(commands):
     subprocess.run(["bash", "-ec", commands], check=True)
 
 
-def until(condition, seconds=180):
+def until(condition, seconds=180, pause=0.2):
     """Returns the first true value of condition(), or None. A missing key or file counts as false."""
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         with contextlib.suppress(LookupError, TypeError, OSError):
             if value := condition():
                 return value
-        time.sleep(0.2)
+        time.sleep(pause)
     return None
 
 

@@ -94,7 +94,7 @@ def run_batch(task):
     judges = {name: judge_of(OPTIONS, name, how) for name in names}
     try:
         Batch(work, OPTIONS.side, how).run({name: (CHOSEN[name], judge) for name, judge in judges.items()})
-    except Exception:
+    except Exception:  # noqa: BLE001 - it is reported
         for judge in judges.values():
             judge.fail(traceback.format_exc())
     for log in work.glob("*/log/*.log"):

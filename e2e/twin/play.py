@@ -10,9 +10,10 @@ import traceback
 from pathlib import Path
 
 import spec
-from api import api_version, path_of
 from hosts import until
 from view import events_view, pod_view
+
+from api import api_version, path_of
 
 SCENARIOS = {}
 
@@ -56,7 +57,7 @@ class Play:
                 self.judge.check(self, "events", lambda: events_view(self.list("Event")), 0)
         except Stop:
             pass
-        except Exception:
+        except Exception:  # noqa: BLE001 - it is reported
             self.judge.fail(traceback.format_exc())
         self.arrived.set()
 
@@ -201,8 +202,8 @@ class Play:
         """A checkpoint of one value, for what does not stand still."""
         self.judge.check(self, label, lambda: {label: str(value)}, None)
 
-    def wait(self, condition, seconds=120):
-        return until(condition, seconds)
+    def wait(self, condition, seconds=120, pause=0.3):
+        return until(condition, seconds, pause)
 
     def backoff_seconds(self):
         """For how long a container that has exited may wait for its restart."""

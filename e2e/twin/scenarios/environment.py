@@ -3,7 +3,7 @@
 import socket
 
 from hosts import NODE_ADDRESS, TEST_ADDRESS
-from play import scenario
+from play import Stop, scenario
 from spec import container, limits, sidecar
 
 NAMES = "hostname; hostname -f; grep -v '^#' /etc/hosts | grep . | sed s/$(hostname -i)/ADDRESS/; sort /etc/resolv.conf"
@@ -106,6 +106,7 @@ def apparmor_profile_is_absent(t):
     t.pod(container("app"), securityContext={"appArmorProfile": {"type": "Localhost", "localhostProfile": "absent"}})
     t.wait(lambda: t.object()["status"]["phase"] == "Failed" or t.status_of("app")["state"]["waiting"]["reason"] != "ContainerCreating", 30)
     t.note("starts", t.starts("app"))
+    raise Stop  # the Events depend on whether the host has AppArmor
 
 
 @scenario(sources="container_manager pods_container_manager")
@@ -185,3 +186,27 @@ def log_is_rotated(t):
     t.note("starts a new file", t.wait(lambda: len(t.request("GET", "Pod", "p/log?limitBytes=5000000")[1]) < 5000000))
     t.output("app", "echo last >/proc/1/fd/1")
     t.note("goes on", t.wait(lambda: t.request("GET", "Pod", "p/log?tailLines=1")[1].endswith("last\n")))
+
+
+@scenario(sources="summary resource_metrics container_metrics")
+def usage_is_reported(t):
+    def of_node(path):
+        return t.api.request("GET", f"/api/v1/nodes/node/proxy/{path}")[1]
+
+    def summary():
+        pod = {pod["podRef"]["namespace"]: pod for pod in of_node("stats/summary")["pods"]}[t.namespace]
+        app = pod["containers"][0]
+        amounts = (pod["cpu"]["usageCoreNanoSeconds"], pod["memory"]["workingSetBytes"], pod["ephemeral-storage"]["usedBytes"],
+                   app["cpu"]["usageCoreNanoSeconds"], app["memory"]["workingSetBytes"], app["logs"]["usedBytes"])
+        return all(amounts) and [volume["name"] for volume in pod["volume"]]
+
+    def has_series(path, *names):
+        lines = [line for line in of_node(path).splitlines() if f'namespace="{t.namespace}"' in line]
+        return all(any(line.startswith(name + "{") for line in lines) for name in names)
+    t.pod(container("app", "echo out", mounts={"/e": "e"}), volumes={"e": {"emptyDir": {}}})
+    t.see("created")
+    t.disturb()
+    t.note("summary", t.wait(summary, pause=5))
+    t.note("resource metrics", t.wait(lambda: has_series("metrics/resource", "container_cpu_usage_seconds_total", "container_start_time_seconds",
+                                                         "container_memory_working_set_bytes", "pod_memory_working_set_bytes"), pause=5))
+    t.note("cAdvisor metrics", t.wait(lambda: has_series("metrics/cadvisor", "container_cpu_usage_seconds_total", "container_memory_rss"), pause=5))

@@ -1,7 +1,18 @@
 """Init containers and sidecars."""
 
 from play import scenario
-from spec import ABSENT_IMAGE, IGNORE, IMAGE, await_file, container, hook, liveness, readiness, sidecar, startup
+from spec import (
+    ABSENT_IMAGE,
+    IGNORE,
+    IMAGE,
+    await_file,
+    container,
+    hook,
+    liveness,
+    readiness,
+    sidecar,
+    startup,
+)
 
 
 @scenario(sources="container_lifecycle pod_conditions pod_status", thorough=True)

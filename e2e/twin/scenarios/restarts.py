@@ -1,7 +1,16 @@
 """Exits, restart policies and rules, and lost sandboxes."""
 
 from play import scenario
-from spec import ABSENT_IMAGE, IGNORE, OTHER_IMAGE, container, hook, limits, rule, sidecar
+from spec import (
+    ABSENT_IMAGE,
+    IGNORE,
+    OTHER_IMAGE,
+    container,
+    hook,
+    limits,
+    rule,
+    sidecar,
+)
 
 EXCEED_MEMORY = "exec dd if=/dev/zero of=/dev/null bs=100M"
 

@@ -1,7 +1,17 @@
 """Hooks, grace periods and deletion."""
 
 from play import scenario
-from spec import ABSENT_IMAGE, IGNORE, await_file, container, hook, http_hook, liveness, readiness, sidecar
+from spec import (
+    ABSENT_IMAGE,
+    IGNORE,
+    await_file,
+    container,
+    hook,
+    http_hook,
+    liveness,
+    readiness,
+    sidecar,
+)
 
 
 @scenario(sources="pod_ips", thorough=True)
