@@ -124,7 +124,7 @@ def exits_are_reported_while_others_stop(c):
 def status_is_updated_during_post_start(c):
     """Until the hook ends, Kubernetes shows the pod as it was before: without its address, or with the previous container."""
     for name in c.containers():
-        if c.runs(name) and c.kubernetes[f"{name} log"].endswith("postStart") and not c.kubernetes[f"{name} state"].startswith("running"):
+        if c.runs(name) and c.kubernetes[f"{name} log"].endswith("postStart") and not c.kubernetes.get(f"{name} state", "").startswith("running"):
             c.allow("details", re.escape(c.kubernetes["details"]) + " podIPs")
             c.allow(f"{name} state", "waiting ContainerCreating")
             c.allow(f"{name} last", "terminated .*")
@@ -136,7 +136,7 @@ def status_is_updated_in_new_sandbox(c):
     if c.has_new_sandbox() and c.kubernetes.get("running"):
         c.allow("details", re.escape(c.kubernetes.get("details", "")) + " podIPs")
     for name in c.containers():
-        if c.has_new_sandbox() and c.runs(name) and c.kubernetes[f"{name} state"].startswith("terminated"):
+        if c.has_new_sandbox() and c.runs(name) and c.kubernetes.get(f"{name} state", "").startswith("terminated"):
             c.allow(f"{name} state", "running.*")
             c.allow(f"{name} details")
             c.allow("pod", c.kubernetes["pod"].replace("Running", "Pending"))
@@ -154,7 +154,7 @@ def history_is_kept(c):
             c.allow(f"{name} state", "terminated .*")
         if c.has_new_sandbox() and c.starts(name) and not name.startswith("app"):
             c.allow(f"{name} last", "terminated .*" if c.starts(name) > 1 else "none")
-            if c.kubernetes[f"{name} state"] == "waiting PodInitializing":
+            if c.kubernetes.get(f"{name} state", "") == "waiting PodInitializing":
                 c.allow(f"{name} state", "terminated .*")
     if c.disturbance == "reboot" and c.kubernetes.get("pod", "").startswith(("Succeeded", "Failed")):
         c.allow("details", re.escape(c.kubernetes["details"]) + " podIPs")
@@ -223,3 +223,9 @@ def image_volume_events_name_container(c):
     if c.scenario.startswith("image_volume"):
         c.replace("Normal events", "Pulled ", "")
         c.replace("Warning events", "ErrImageNeverPull ", "ErrImageNeverPull{app} ")
+
+
+@deliberate
+def summary_has_no_disk_usage(c):
+    """Measuring it means walking all files of every pod again and again."""
+    c.replace("has disk usage", "True", "False")

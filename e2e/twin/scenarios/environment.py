@@ -1,6 +1,8 @@
 """What a container finds: variables, names, namespaces, users and cgroups. Also images, logs and admission by the node."""
 
+import glob
 import socket
+from pathlib import Path
 
 from hosts import NODE_ADDRESS, TEST_ADDRESS
 from play import Stop, scenario
@@ -127,9 +129,9 @@ def limit_of_whole_pod(t):
     t.pod(container("app", **limits(memory="32Mi")), init=[container("init", "exit 0", **limits(memory="40Mi")), sidecar("side", **limits(memory="16Mi"))])
     t.see("created")
     t.disturb()
-    cgroups = t.batch.cluster.node.path("/sys/fs/cgroup")
-    pod = f"pod{t.object()['metadata']['uid']}"
-    t.note("limit", [file.read_text() for name in ("memory.limit_in_bytes", "memory.max") for file in cgroups.glob(f"**/{pod}/{name}")])
+    cgroups, pod = t.batch.cluster.node.path("/sys/fs/cgroup"), f"pod{t.object()['metadata']['uid']}"
+    patterns = (f"{cgroups}/**/{pod}/{name}" for name in ("memory.limit_in_bytes", "memory.max"))
+    t.note("limit", [Path(file).read_text() for pattern in patterns for file in glob.glob(pattern, recursive=True)])
 
 
 @scenario(sources="runtimeclass")
@@ -194,11 +196,10 @@ def usage_is_reported(t):
         return t.api.request("GET", f"/api/v1/nodes/node/proxy/{path}")[1]
 
     def summary():
-        pod = {pod["podRef"]["namespace"]: pod for pod in of_node("stats/summary")["pods"]}[t.namespace]
-        app = pod["containers"][0]
-        amounts = (pod["cpu"]["usageCoreNanoSeconds"], pod["memory"]["workingSetBytes"], pod["ephemeral-storage"]["usedBytes"],
-                   app["cpu"]["usageCoreNanoSeconds"], app["memory"]["workingSetBytes"], app["logs"]["usedBytes"])
-        return all(amounts) and [volume["name"] for volume in pod["volume"]]
+        return {pod["podRef"]["namespace"]: pod for pod in of_node("stats/summary")["pods"]}[t.namespace]
+
+    def has_usage(stats):
+        return stats["cpu"]["usageCoreNanoSeconds"] > 0 and stats["memory"]["workingSetBytes"] > 0
 
     def has_series(path, *names):
         lines = [line for line in of_node(path).splitlines() if f'namespace="{t.namespace}"' in line]
@@ -206,7 +207,8 @@ def usage_is_reported(t):
     t.pod(container("app", "echo out", mounts={"/e": "e"}), volumes={"e": {"emptyDir": {}}})
     t.see("created")
     t.disturb()
-    t.note("summary", t.wait(summary, pause=5))
+    t.note("summary", t.wait(lambda: has_usage(summary()) and has_usage(summary()["containers"][0]), pause=5))
+    t.note("has disk usage", "ephemeral-storage" in summary())
     t.note("resource metrics", t.wait(lambda: has_series("metrics/resource", "container_cpu_usage_seconds_total", "container_start_time_seconds",
                                                          "container_memory_working_set_bytes", "pod_memory_working_set_bytes"), pause=5))
     t.note("cAdvisor metrics", t.wait(lambda: has_series("metrics/cadvisor", "container_cpu_usage_seconds_total", "container_memory_rss"), pause=5))

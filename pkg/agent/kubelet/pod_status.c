@@ -437,7 +437,7 @@ static json_t *pod_conditions(const struct kubelet_pod *pod, const struct pod_st
     if (succeeded)
         add_reasoned(conditions, context, "Initialized", "PodCompleted", NULL);
     else
-        add_condition(conditions, context, "Initialized", pod->initialized || !has_init_containers(pod),
+        add_condition(conditions, context, "Initialized", pod->initialized || !incomplete.len,
                       "ContainersNotInitialized", init_text);
     bool open = gates_open(&gates, context);
     if (pod->sleep.saved || sleep_pod_is_asleep(context->object))

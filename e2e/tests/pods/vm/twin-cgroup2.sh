@@ -11,7 +11,9 @@ VM_LOG='tail -n 25 /twin/*katena.log'
 VM_MACHINE+=(-m 3G)
 cp -a "$DEBIAN_CACHE/bookworm-twin" root
 runtime_lay_out root/twin "$KATENA"
-for library in $(ldd "$KATENA" | grep -o '/[^ ]*'); do [ -e "root$library" ] || install -D "$library" "root$library"; done
+# katena names the libraries that it loads on demand, too.
+mapfile -t libraries < <(strings "$KATENA" | sed -n 's|^lib.*\.so\.[0-9]*$|/lib/x86_64-linux-gnu/&|p')
+for library in $(ldd "${libraries[@]}" | grep -o '/[^ :]*' | sort -u); do [ -e "root$library" ] || install -D "$library" "root$library"; done
 twin_images root/twin/images
 cp -r "$ROOT/e2e/twin" root/twin/test
 vm_begin root
