@@ -96,6 +96,7 @@ int containerd__spawn(const struct containerd__paths *paths, pid_t *pid, struct 
         return rc;
     }
     containerd__record_inputs(paths);
+    containerd__forget_other_shims(paths);
     char **cover = containerd__list_cover();
     *pid = fork();
     if (*pid == 0)

@@ -55,6 +55,11 @@ void containerd__end_process(pid_t pid, int grace_ms);
 /* Puts the state directory into memory, before containerd is started. */
 void containerd__prepare_state(const struct containerd__paths *paths);
 
+/* containerd records the path of the shim that started a container, and loses the running container if that
+ * file is gone at its next start. This deletes the records of other installations, which may be removed at
+ * any time, so that it uses its own shim. Before containerd is started. */
+void containerd__forget_other_shims(const struct containerd__paths *paths);
+
 /* containerd_handlers.c: by their names, each with its "program" and, if that is one, the type of its "shim".
  * The caller's. */
 json_t *containerd__handlers(const char *data_dir);
