@@ -43,9 +43,9 @@ char *runtime_tools_socket(const char *data_dir)
     return endpoint ? mem_strdup(cri_endpoint_path(endpoint)) : containerd_socket(absolute ?: data_dir);
 }
 
-static int run_tool(char **argv, const char *package)
+/* program is NULL if it was not found. */
+static int run_tool(const char *program, char **argv, const char *package)
 {
-    mem_auto char *program = subprocess_find(argv[0]);
     if (!program) {
         output_error("%s was not found: install %s", argv[0], package);
         return 1;
@@ -61,7 +61,8 @@ int cmd_ctr(int argc, char **argv)
     (void)argc;
     setenv("CONTAINERD_ADDRESS", socket, 0);
     setenv("CONTAINERD_NAMESPACE", "k8s.io", 0);
-    return run_tool(argv, "containerd");
+    mem_auto char *program = containerd_find_ctr(getenv("CONTAINERD_ADDRESS") ?: socket);
+    return run_tool(program, argv, "containerd");
 }
 
 int cmd_crictl(int argc, char **argv)
@@ -70,5 +71,6 @@ int cmd_crictl(int argc, char **argv)
     (void)argc;
     setenv("CONTAINER_RUNTIME_ENDPOINT", url, 0);
     setenv("IMAGE_SERVICE_ENDPOINT", getenv("CONTAINER_RUNTIME_ENDPOINT") ?: url, 0);
-    return run_tool(argv, "cri-tools");
+    mem_auto char *program = subprocess_find(argv[0]);
+    return run_tool(program, argv, "cri-tools");
 }

@@ -110,12 +110,14 @@ char *__wrap_subprocess_find(const char *name)
     return mem_strdup(name);
 }
 
-/* ctr --address SOCKET --namespace k8s.io images export FILE NAME: the archive has the image's name. */
+/* ctr --address SOCKET --namespace k8s.io images export --local FILE NAME: the archive has the image's name.
+ */
 int __wrap_subprocess_run(const struct subprocess_call *call, struct buf *out, struct err *err)
 {
     (void)out;
     host.exports++;
-    return file_replace(call->argv[7], call->argv[8], strlen(call->argv[8]), err)
+    assert_string_equal(call->argv[7], "--local");
+    return file_replace(call->argv[8], call->argv[9], strlen(call->argv[9]), err)
                ?: host.export_fails ? err_set(err, ERR_INVALID, "ctr has failed")
                                     : 0;
 }

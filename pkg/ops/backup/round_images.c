@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #define EXPORT_MAX_US (INT64_C(3600) * 1000000)
-#define FIXED_ARGUMENTS 8
+#define FIXED_ARGUMENTS 9
 
 /* As members, since their order means nothing. */
 static json_t *names_of(const Cri__Image *image)
@@ -31,13 +31,13 @@ static json_t *names_of(const Cri__Image *image)
     return names;
 }
 
-static int export_to(struct round *r, const char *path, json_t *names, struct err *err)
+static int run_export(struct round *r, const char *option, const char *path, json_t *names, struct err *err)
 {
-    mem_auto char *ctr = subprocess_find("ctr");
+    mem_auto char *ctr = containerd_find_ctr(r->setup->runtime);
     if (!ctr)
         return err_set(err, ERR_UNAVAILABLE, "containerd's ctr command is not installed");
-    const char *const fixed[FIXED_ARGUMENTS] = {ctr,      "--address", r->setup->runtime, "--namespace",
-                                                "k8s.io", "images",    "export",          path};
+    const char *const fixed[FIXED_ARGUMENTS] = {
+        ctr, "--address", r->setup->runtime, "--namespace", "k8s.io", "images", "export", option, path};
     mem_auto const char **argv = mem_calloc(FIXED_ARGUMENTS + json_object_size(names) + 1, sizeof(*argv));
     const char **next = mempcpy(argv, fixed, sizeof(fixed)), *name;
     json_t *value;
@@ -45,6 +45,14 @@ static int export_to(struct round *r, const char *path, json_t *names, struct er
     return subprocess_run(
         &(struct subprocess_call){.argv = argv, .timeout_us = EXPORT_MAX_US, .cancel_fd = r->stop_fd}, NULL,
         err);
+}
+
+/* Without --local, the ctr of containerd 2 may succeed before it has written the whole archive. That of 1.6
+ * lacks the option. */
+static int export_to(struct round *r, const char *path, json_t *names, struct err *err)
+{
+    int rc = run_export(r, "--local", path, names, err);
+    return rc && strstr(err->message, "not defined: -local") ? run_export(r, "--", path, names, err) : rc;
 }
 
 struct export

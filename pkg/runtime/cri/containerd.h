@@ -67,6 +67,10 @@ void containerd_release(struct containerd *c);
  * state, unless containers run. */
 void containerd_end_if_unused(const char *data_dir);
 
+/* The ctr that is installed with the containerd at this socket, since that of containerd 2 can import nothing
+ * into 1.6. If there is none, that of subprocess_find, or NULL. The caller's. */
+char *containerd_find_ctr(const char *endpoint);
+
 /* Imports an image archive (archive.h), whether it was imported before or not. */
 int containerd_import(const char *endpoint, const char *tar_path, struct err *err);
 /* The same from a reader; appends the names of its images to an array. It ends when cancel_fd (0: none) can

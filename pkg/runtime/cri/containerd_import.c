@@ -44,7 +44,7 @@ static void *feed(void *arg)
 
 static int run_ctr(const char *endpoint, const char *option, int input, int cancel_fd, struct err *err)
 {
-    mem_auto char *ctr = subprocess_find("ctr");
+    mem_auto char *ctr = containerd_find_ctr(endpoint);
     const char *const argv[] = {ctr,      "--address", endpoint,      "--namespace",       "k8s.io",
                                 "images", "import",    option ?: "-", option ? "-" : NULL, NULL};
     if (!ctr)

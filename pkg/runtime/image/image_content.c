@@ -10,6 +10,7 @@
 #include "base/subprocess.h"
 #include "base/thread.h"
 #include "codec/json.h"
+#include "cri/containerd.h"
 #include "cri/image.h"
 #include "cri/store.h"
 
@@ -240,7 +241,7 @@ static void *archive_main(void *arg)
 static int ctr(const struct images *images, const char *namespace, const char *const *words, int input,
                struct err *err)
 {
-    mem_auto char *program = subprocess_find("ctr");
+    mem_auto char *program = containerd_find_ctr(images->endpoint);
     const char *argv[11] = {program, "--address", images->endpoint, "--namespace", namespace, "images"};
     for (size_t i = 0; words[i]; i++)
         argv[6 + i] = words[i];
