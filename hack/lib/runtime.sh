@@ -1,13 +1,14 @@
-# The container runtime of the portable archive and the image, built from Go modules, which Go verifies against its checksum
-# database (docs/install/portable.md#what-comes-from-where). Sourced after common.sh, debian.sh and go_programs.sh, not run.
+# The container runtime of the package, the portable archive and the image, built from Go modules, which Go verifies against its
+# checksum database (docs/internals/packaging.md#the-container-runtime). Sourced after common.sh, debian.sh and go_programs.sh, not run.
 
 CONTAINERD_VERSION=v2.3.8
 RUNC_VERSION=v1.6.1
 CNI_PLUGINS_VERSION=v1.10.0
+RUNTIME_GO=go1.27.3 # the host's may lack security fixes of the standard library
 CONTAINERD_NEWEST=v2.4.3 # only for tests
 
 # Each build is kept as NAME-VERSION, laid out like the archive. Raise the number when the way of building changes.
-RUNTIME_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/katena/runtime/1-$(debian_suite)-$ARCH
+RUNTIME_CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/katena/runtime/1-$RUNTIME_GO-$(debian_suite)-$ARCH
 RUNTIME_TREES=("$RUNTIME_CACHE/"{containerd-$CONTAINERD_VERSION,runc-$RUNC_VERSION,cni-plugins-$CNI_PLUGINS_VERSION})
 
 # runtime_licenses TAGS PACKAGE...: prints the licenses and notices of all modules that are linked into these.
@@ -34,7 +35,7 @@ runtime_build() (
     rm -rf "$tree.work"
     mkdir -p "$tree.work/tree/share/doc/$1"
     cd "$tree.work" || exit
-    export GOARCH=$ARCH GOTOOLCHAIN=auto GOGC=400
+    export GOARCH=$ARCH GOTOOLCHAIN=$RUNTIME_GO GOGC=400
     {
         go mod init program && go get "${packages[@]/%/@$3}" &&
             go build -mod=mod -trimpath -buildvcs=false -gcflags=all=-dwarf=false -tags "$5" -ldflags "-s -w $6" \
