@@ -13,29 +13,42 @@
 
 #define SYSTEM_PATH "/usr/sbin:/usr/bin:/sbin:/bin"
 
-/* All NULL in other installations. */
+/* All NULL if there is no bundle. */
 static struct {
     char *commands;
-    char *fallbacks; /* commands of which the host's own are preferred: they match its firewall rules */
+    char *fallbacks; /* commands of which the host's own are preferred, such as iptables */
     char *system_path, *cni_dir, *shell, *ca_file;
 } bundled;
 
+/* The directory that has the bundle; NULL: none does. */
+static char *find_prefix(void)
+{
+    static const char *const places[] = {"", "/lib/katena"};
+    mem_auto char *self = mem_strdup(child_installed());
+    const char *installed = dirname(dirname(self));
+    for (size_t i = 0; i < sizeof(places) / sizeof(*places); i++) {
+        mem_auto char *containerd = mem_printf("%s%s/libexec/katena/containerd", installed, places[i]);
+        if (access(containerd, X_OK) == 0)
+            return mem_printf("%s%s", installed, places[i]);
+    }
+    return NULL;
+}
+
 static void detect(void)
 {
-    mem_auto char *self = mem_strdup(child_installed());
-    const char *prefix = dirname(dirname(self));
-    mem_auto char *containerd = mem_printf("%s/libexec/katena/containerd", prefix);
-    if (access(containerd, X_OK) != 0)
+    mem_auto char *prefix = find_prefix();
+    if (!prefix)
         return;
     bundled.commands = mem_printf("%s/libexec/katena", prefix);
     bundled.fallbacks = mem_printf("%s/libexec/fallback", prefix);
     bundled.system_path = mem_printf("%s:" SYSTEM_PATH ":%s", bundled.commands, bundled.fallbacks);
     bundled.cni_dir = mem_printf("%s/libexec/cni", prefix);
     bundled.shell = mem_printf("%s/libexec/busybox sh", prefix);
-    bundled.ca_file = mem_printf("%s/share/katena/ca-certificates.crt", prefix);
+    mem_auto char *ca_file = mem_printf("%s/share/katena/ca-certificates.crt", prefix);
+    bundled.ca_file = access(ca_file, F_OK) == 0 ? mem_strdup(ca_file) : NULL;
 }
 
-static bool is_portable(void)
+static bool has_bundle(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     pthread_once(&once, detect);
@@ -44,17 +57,17 @@ static bool is_portable(void)
 
 const char *portable_system_path(void)
 {
-    return is_portable() ? bundled.system_path : SYSTEM_PATH;
+    return has_bundle() ? bundled.system_path : SYSTEM_PATH;
 }
 
 const char *portable_cni_dir(void)
 {
-    return is_portable() ? bundled.cni_dir : "/usr/lib/cni";
+    return has_bundle() ? bundled.cni_dir : "/usr/lib/cni";
 }
 
 const char *portable_shell(void)
 {
-    return is_portable() ? bundled.shell : NULL;
+    return has_bundle() ? bundled.shell : NULL;
 }
 
 static const char *host_ca_file(void)
@@ -73,12 +86,12 @@ static const char *host_ca_file(void)
 
 const char *portable_ca_file(void)
 {
-    return is_portable() ? host_ca_file() ?: bundled.ca_file : NULL;
+    return has_bundle() && bundled.ca_file ? host_ca_file() ?: bundled.ca_file : NULL;
 }
 
 void portable_set_environment(void)
 {
-    if (!is_portable())
+    if (!has_bundle())
         return;
     const char *inherited = getenv("PATH") ?: "/usr/bin";
     if (!strstr(inherited, bundled.fallbacks)) {
@@ -86,6 +99,6 @@ void portable_set_environment(void)
             mem_printf("%s:%s:" SYSTEM_PATH ":%s", bundled.commands, inherited, bundled.fallbacks);
         setenv("PATH", path, 1);
     }
-    if (!host_ca_file()) /* Go finds that by itself */
+    if (bundled.ca_file && !host_ca_file()) /* Go finds that by itself */
         setenv("SSL_CERT_FILE", bundled.ca_file, 0);
 }

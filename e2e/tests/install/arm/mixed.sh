@@ -11,6 +11,7 @@ echo "the package"
 deb=$(echo "$ROOT"/build/arm/katena_*_arm64.deb)
 check_equal "$(dpkg-deb --field "$deb" Architecture)" arm64
 dpkg-deb --extract "$deb" package
+check_equal "$(find package/usr/lib/katena -type f -exec readelf --file-header {} + | sed -n 's/^ *Machine: *//p' | sort -u)" AArch64
 mkdir sample
 tar -C sample -xf package/usr/share/katena/sample.tar
 tar -C sample -xf sample/layer.tar

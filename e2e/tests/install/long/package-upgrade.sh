@@ -3,39 +3,16 @@
 #
 # Tier: long
 # Areas: install
-# Tools: package-newest, systemd, uacme
-. "$ROOT/e2e/lib/agents.sh"
-. "$ROOT/e2e/lib/systemd.sh"
-. "$ROOT/hack/lib/release.sh"
+# Tools: package, package-newest, systemd, uacme
+. "$ROOT/e2e/lib/package.sh"
 old=$(release_package "$RELEASE_NEWEST")
-new=${PACKAGE:-$(DPKG_DEB_COMPRESSOR_TYPE=none "$ROOT/hack/package" --katena "$KATENA" --kubectl "$KUBECTL" --helm /bin/true \
-    --criu /bin/true --output out)}
-finish() {
-    systemd_finish
-    rm -rf out host? node?
-    net_finish
-}
-trap finish EXIT
+new=$(package_build)
+trap package_finish EXIT
 net_begin 3
-on() { systemd_run "host$1" env -u KUBECONFIG "${@:2}"; }
 
-# host_start I SETTING...: its changes to the files of this host go to overlays.
+# host_start I SETTING...
 host_start() {
-    local host=$TEST_DIR/host$1 ENTER
-    mkdir -p "$host"/{units/katena.service.d,{upper,work}/{etc,usr,var},upper/{etc,var/lib}/katena}
-    printf '%s\n' "node-name: node$1" "${@:2}" >"$host/upper/etc/katena/config.yaml"
-    ln -s /usr/lib/systemd/system/katena.service "$host/units/"
-    printf '%s\n' '[Unit]' DefaultDependencies=no '[Service]' Environment=KATENA_PROTECT_KERNEL_DEFAULTS=true \
-        "StandardOutput=append:$TEST_DIR/node$1.log" >"$host/units/katena.service.d/test.conf"
-    net_give_busybox "$1"
-    net_enter "$1"
-    # shellcheck disable=SC2016 # of the inner shell
-    systemd_start "host$1" "${ENTER[@]}" sh -ec '
-        for dir in etc usr var; do mount -t overlay -o "lowerdir=/$dir,upperdir=$0/upper/$dir,workdir=$0/work/$dir" none /$dir; done
-        mount --bind "$1" /var/lib/katena
-        rm -f /usr/sbin/policy-rc.d
-        shift && exec "$@"' "$host" "$(net_dir "$1")"
-    on "$1" mount -o remount,bind,rw /etc
+    package_host_start "$@"
     on "$1" dpkg --no-triggers --install "$old"
     on "$1" systemctl start katena
     wait_for 180 nk 1 wait --for=condition=Ready "node/node$1"

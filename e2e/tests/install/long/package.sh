@@ -2,17 +2,31 @@
 #
 # Tier: long
 # Areas: install
-# Tools: dpkg, gateway-api
+# Tools: package
 deb=$(DPKG_DEB_COMPRESSOR_TYPE=none "$ROOT/hack/package" --katena "$KATENA" --kubectl "$KUBECTL" --helm "$HELM" --criu /bin/true --output out)
 check_contains "$(dpkg-deb --field "$deb" Depends)" libnftables1
 
-echo "Docker's containerd.io, as it declares itself, does in place of Debian's packages"
+echo "on a bare host, apt adds no package that starts a daemon"
+: >status
+plan() { apt-get install --simulate --install-recommends -o Dir::State::status="$PWD/status" -o Dir::Cache="$PWD" "$deb"; }
+plan=$(plan)
+check_contains "$plan" "Inst iptables "
+for name in containerd runc haproxy exim4 dbus; do check_lacks "$plan" "Inst $name"; done
+
+echo "it leaves Docker's containerd.io, as that declares itself, alone"
 dpkg-query --status | awk -v RS= -v ORS='\n\n' '!/^Package: (containerd|runc)\n/' >status
 printf '%s\n' "Package: containerd.io" "Status: install ok installed" "Version: 2.1.5-1" "Architecture: $(dpkg --print-architecture)" \
     {Provides,Conflicts,Replaces}": containerd, runc" >>status
-plan=$(apt-get install --simulate --no-install-recommends -o Dir::State::status="$PWD/status" -o Dir::Cache="$PWD" "$deb")
+plan=$(plan)
 check_contains "$plan" "Inst katena"
 for change in Remv "Inst containerd" "Inst runc"; do check_lacks "$plan" "$change"; done
+
+echo "it has no file outside of paths with its name"
+dpkg-deb --fsys-tarfile "$deb" | tar -t >files
+check_no_output sed '/katena/d; /\/$/d' files
+check_equal "$(grep 'bin/.' files)" ./usr/bin/katena
+for name in containerd runc cni-plugins haproxy busybox-static; do grep -qx "./usr/share/doc/katena/copyright.$name" files; done
+check_contains "$(dpkg-deb --field "$deb" Built-Using)" "haproxy (= "
 
 mkdir -p root/var/lib/dpkg
 ln -s usr/lib root/lib
@@ -33,6 +47,7 @@ check_contains "$("$katena" demo)" "Hello from a pod"
 "$katena" demo --delete >/dev/null
 check_fails NotFound k get namespace katena-demo
 check_contains "$("$katena" check)" "ok       binary helm"
+check_contains "$(CONTAINERD_ADDRESS=$PWD/none "$katena" ctr --version)" containerd/v2
 
 echo "removal"
 mkdir -p root/var/lib/katena
