@@ -49,11 +49,11 @@ def processes(file):
                 yield (process / "comm").read_text().strip(), (process / file).read_text()
 
 
-def memory_mib():
+def memory_mib(field="Pss"):
     sizes = collections.Counter()
     for name, text in processes("smaps_rollup"):
         if name != WORKLOAD[0] and text:
-            sizes[name] += int(re.search(r"^Pss: +(\d+)", text, re.MULTILINE)[1]) / 1024
+            sizes[name] += int(re.search(rf"^{field}: +(\d+)", text, re.MULTILINE)[1]) / 1024
     return sizes
 
 
@@ -108,6 +108,10 @@ def measure_idle(results, pods):
     results[f"{pods} pods: memory, MiB"] = sum(sizes.values())
     results[f"{pods} pods:   of it containerd"] = sizes["containerd"]
     results[f"{pods} pods:   of it shims"] = sizes["containerd-shim"]
+    results[f"{pods} pods:   of it katena"] = sum(size for name, size in sizes.items() if name.startswith("katena"))
+    results[f"{pods} pods:   of it haproxy"] = sizes["haproxy"]
+    results[f"{pods} pods:   of it pause"] = sizes["pause"]
+    results[f"{pods} pods:   anonymous memory of all"] = sum(memory_mib("Pss_Anon").values())
 
 
 def measure_running(results):

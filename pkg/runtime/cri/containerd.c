@@ -64,9 +64,25 @@ pid_t containerd__running_pid(const struct containerd__paths *paths)
     return strcmp(flag, "--config") == 0 && strcmp(flag + 9, paths->config) == 0 ? pid : 0;
 }
 
-/* The part of the start that runs in the child: nothing but system calls. */
-static void child_exec(const struct containerd__paths *paths, char *const *cover, int log_fd, int null_fd)
+/* Our environment, and a GOGC that trades CPU time for memory (docs/results/node.md) unless that has one. The
+ * caller frees only the array. */
+static char **child_environment(void)
 {
+    static char smaller_heap[] = "GOGC=50";
+    size_t count = 0;
+    while (environ[count])
+        count++;
+    char **env = mem_calloc(count + 2, sizeof(*env));
+    memcpy(env, environ, count * sizeof(*env));
+    env[count] = getenv("GOGC") ? NULL : smaller_heap;
+    return env;
+}
+
+/* The part of the start that runs in the child: nothing but system calls. */
+static void child_exec(const struct containerd__paths *paths, char *const *env, char *const *cover,
+                       int log_fd, int null_fd)
+{
+    const char *const argv[] = {"containerd", "--config", paths->config, "--log-level", "warn", NULL};
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
@@ -79,7 +95,7 @@ static void child_exec(const struct containerd__paths *paths, char *const *cover
     close_range(3, ~0u, 0);
     if (cover && !containerd__cover(cover, paths->results))
         perror("mount a private /var/lib/cni for containerd");
-    execlp("containerd", "containerd", "--config", paths->config, "--log-level", "warn", (char *)NULL);
+    execvpe(argv[0], (char *const *)(uintptr_t)argv, env);
     _exit(127);
 }
 
@@ -98,9 +114,10 @@ int containerd__spawn(const struct containerd__paths *paths, pid_t *pid, struct 
     containerd__record_inputs(paths);
     containerd__forget_other_shims(paths);
     char **cover = containerd__list_cover();
+    mem_auto char **env = child_environment();
     *pid = fork();
     if (*pid == 0)
-        child_exec(paths, cover, log_fd, null_fd);
+        child_exec(paths, env, cover, log_fd, null_fd);
     int error = errno;
     containerd__free_cover(cover);
     close(log_fd);

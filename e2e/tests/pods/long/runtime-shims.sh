@@ -15,6 +15,7 @@ start() {
 }
 group_sizes() { ps -o ppid= -p "$(runtime_process '.*' | paste -sd,)" | sort | uniq -c | awk '{ print $1 }' | sort -n | xargs; }
 shims() { ps -eo comm= | awk '/^containerd-shim/ { n++ } END { print n + 0 }'; }
+check_contains "$(tr '\0' ' ' <"/proc/$(<"$DATA_DIR/containerd/containerd.pid")/environ")" " GOGC=50 "
 
 echo "a shim outlives the pod that it was started for"
 start first
