@@ -24,17 +24,17 @@ runtime_licenses() {
 # runtime_build NAME MODULE VERSION DIRECTORY TAGS LINKER_FLAGS PACKAGE...: unless it is in the cache. The packages are paths
 # within the module. Each module is built by itself, so that it has the dependencies with which it was released.
 runtime_build() (
-    local tree=$RUNTIME_CACHE/$1-$3 packages=("${@:7}")
+    local cached=$RUNTIME_CACHE/$1-$3 packages=("${@:7}")
     packages=("${packages[@]/#/$2}")
     mkdir -p "$RUNTIME_CACHE"
-    exec 9>"$tree.lock"
+    exec 9>"$cached.lock"
     flock 9
-    [ ! -d "$tree" ] || return 0
+    [ ! -d "$cached" ] || return 0
     step "building $1 $3"
     go_find
-    rm -rf "$tree.work"
-    mkdir -p "$tree.work/tree/share/doc/$1"
-    cd "$tree.work" || exit
+    rm -rf "$cached.work"
+    mkdir -p "$cached.work/tree/share/doc/$1"
+    cd "$cached.work" || exit
     export GOARCH=$ARCH GOTOOLCHAIN=$RUNTIME_GO GOGC=400
     {
         go mod init program && go get "${packages[@]/%/@$3}" &&
@@ -42,8 +42,8 @@ runtime_build() (
                 -o "tree/libexec/$4/" "${packages[@]}" &&
             runtime_licenses "$5" "${packages[@]}" >"tree/share/doc/$1/copyright"
     } 2>log || { tail -20 log >&2; die "$1 $3 could not be built"; }
-    mv tree "$tree"
-    rm -rf "$tree.work"
+    mv tree "$cached"
+    rm -rf "$cached.work"
 )
 
 # containerd_install VERSION: without the plugins that katena's configuration does not use.
