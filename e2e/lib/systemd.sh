@@ -1,6 +1,6 @@
 # A real systemd (systemd-host) in namespaces and cgroups of its own. Each has a name, and its units in ./NAME/units.
 # Sourced, not run.
-declare -A SYSTEMD_PIDS=() SYSTEMD_PARENTS=()
+declare -gA SYSTEMD_PIDS=() SYSTEMD_PARENTS=()
 
 systemd_cgroups() {
     findmnt -rn -t cgroup,cgroup2 -o TARGET | sed -n "\,^/sys/fs/cgroup,s,\$,/${E2E_DIR##*/}-$1,p"
