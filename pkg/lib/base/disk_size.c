@@ -21,7 +21,8 @@ static enum tree_step add_entry(void *arg, int dir, const char *name, const stru
     (void)dir, (void)name;
     if (st->st_dev != tally->device)
         return TREE_SKIP;
-    tally->bytes += st->st_blocks * INT64_C(512);
+    int64_t links = S_ISDIR(st->st_mode) || !st->st_nlink ? 1 : (int64_t)st->st_nlink;
+    tally->bytes += (st->st_blocks * INT64_C(512) + links - 1) / links;
     return *tally->stop ? TREE_STOP : TREE_GO_ON;
 }
 

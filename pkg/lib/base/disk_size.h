@@ -5,8 +5,8 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-/* Bytes on the disk below a directory, which other file systems mounted there do not add to. Large ones take
- * their time: stop ends it, with what was found so far. */
+/* Bytes on the disk below a directory, which other file systems mounted there do not add to. Each hard link
+ * counts with its share of the file. Large ones take their time: stop ends it, with what was found so far. */
 int64_t disk_size_below(const char *dir, const atomic_bool *stop);
 
 /* In the largest unit that divides it, as Kubernetes writes sizes: "12Mi". */
