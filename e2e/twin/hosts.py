@@ -5,6 +5,7 @@ import ctypes
 import os
 import signal
 import subprocess
+import threading
 import time
 import uuid
 from pathlib import Path
@@ -43,7 +44,7 @@ class Host:
     namespaces = "--pid"
 
     def __init__(self, disk):
-        self.disk, self.init = disk, None
+        self.disk, self.init, self.lock = disk, None, threading.Lock()
         for name in ("lib", "log"):
             (disk / name).mkdir(parents=True)
         (disk / "resolv.conf").write_text(f"nameserver {TEST_ADDRESS}\n")
@@ -68,8 +69,9 @@ class Host:
 
     def run(self, commands):
         """Returns what the commands print, and raises an error if one fails."""
-        print(f"(set -e; {commands}\n) </dev/null >{self.disk}/output 2>&1; echo $?", file=self.init.stdin, flush=True)
-        status, output = self.init.stdout.readline(), (self.disk / "output").read_text()
+        with self.lock:
+            print(f"(set -e; {commands}\n) </dev/null >{self.disk}/output 2>&1; echo $?", file=self.init.stdin, flush=True)
+            status, output = self.init.stdout.readline(), (self.disk / "output").read_text()
         if status != "0\n":
             raise RuntimeError(f"{commands}: {output}")
         return output.strip()

@@ -198,3 +198,37 @@ def token_lifetime(t):
     claims = json.loads(base64.urlsafe_b64decode(t.output("app", "cut -d. -f2 /var/run/secrets/kubernetes.io/serviceaccount/token") + "=="))
     t.note("hours", (claims["exp"] - claims["iat"]) // 3600)
     t.note("claims", sorted(claims["kubernetes.io"]))
+
+
+@scenario()
+def nested_mounts(t):
+    t.create("ConfigMap", "m", data={"a": "1"})
+    t.create("Secret", "s", stringData={"b": "1"})
+    t.pod(container("app", mounts={"/c": "m", "/c/deep/secret": "s", "/c/deep/secret/e": "e", "/var/run/secrets": "s"}),
+          volumes={"m": {"configMap": {"name": "m"}}, "s": {"secret": {"secretName": "s"}}, "e": {"emptyDir": {}}}, automountServiceAccountToken=True)
+    t.see("created")
+    t.disturb()
+    t.patch("ConfigMap", "m", data={"a": "2"})
+    t.see("updated", slow=10, files=lambda: t.output("app", "touch /c/deep/secret/e/f; cat /c/a /c/deep/secret/b /var/run/secrets/*/*/namespace"))
+
+
+@scenario()
+def hard_links_count_once(t):
+    t.pod(container("app", mounts={"/e": "e"}), volumes={"e": {"emptyDir": {"sizeLimit": "4Mi"}}})
+    t.see("created")
+    t.disturb(lambda: t.tell("app", "head -c 1000000 /dev/zero >/e/0; for n in $(seq 20); do ln /e/0 /e/$n; done"), slow=25)
+
+
+@scenario()
+def damaged_volumes_are_rebuilt(t):
+    t.create("ConfigMap", "m", data={"a": "1"})
+    t.create("Secret", "s", stringData={"b": "1"})
+    t.pod(container("app", "log has $(cat /m/a /s/b)", mounts={"/m": "m", "/s": "s"}),
+          volumes={"m": {"configMap": {"name": "m"}}, "s": {"secret": {"secretName": "s"}}})
+    t.see("created")
+    t.disturb()
+    volumes = f"/var/lib/k*/pods/{t.object()['metadata']['uid']}/volumes"
+    t.batch.cluster.node.run(f"rm {volumes}/*configmap/m/a; rm -r {volumes}/*secret/s/*  {volumes}/*secret/s/..?*")
+    t.see("damaged", slow=10)
+    t.exit("app", 1)
+    t.see("restarted")

@@ -482,7 +482,7 @@ static bool act(struct turn *turn, const struct pod_action *action)
                turn_prepare_volumes(turn) && is_done(turn, dra_prepare(pod, turn->object)) &&
                create_sandbox(turn);
     case POD_ACTION_START:
-        if (!pod->volumes_ready && !turn_prepare_volumes(turn))
+        if (!turn_ensure_volumes(turn))
             return false;
         start_container(turn, pod->containers[action->index]);
         return true;

@@ -40,6 +40,7 @@ static inline bool kubelet_pod_has_vanished(struct kubelet_pod *pod)
 
 /* pod_volumes.c */
 bool turn_prepare_volumes(struct turn *turn); /* makes or refreshes them; false: not possible now */
+bool turn_ensure_volumes(struct turn *turn);  /* the same, unless they are there */
 void turn_refresh_volumes(struct turn *turn); /* the same, if a pod with a sandbox needs it */
 void turn_release_volumes(struct turn *turn);
 

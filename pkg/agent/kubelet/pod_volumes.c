@@ -92,6 +92,13 @@ bool turn_prepare_volumes(struct turn *turn)
     return false;
 }
 
+bool turn_ensure_volumes(struct turn *turn)
+{
+    struct kubelet_pod *pod = turn->pod;
+    mem_auto char *dir = kubelet_pod_dir(pod);
+    return (pod->volumes_ready && volume_all_intact(turn->object, dir)) || turn_prepare_volumes(turn);
+}
+
 void turn_refresh_volumes(struct turn *turn)
 {
     struct kubelet_pod *pod = turn->pod;

@@ -350,6 +350,30 @@ static bool is_needed(const json_t *pod, const json_t *volume)
     return json_at(volume, "persistentVolumeClaim") || json_at(volume, "ephemeral");
 }
 
+static bool has_payload(enum volume_kind kind)
+{
+    return kind == CONFIG_MAP || kind == SECRET || kind == PROJECTED || kind == DOWNWARD;
+}
+
+bool volume_all_intact(const json_t *pod, const char *pod_dir)
+{
+    size_t i;
+    json_t *volume;
+    json_array_foreach(json_at(pod, "spec", "volumes"), i, volume)
+    {
+        enum volume_kind kind = kind_of(volume);
+        if ((kind != EMPTY_DIR && !has_payload(kind)) || !is_needed(pod, volume))
+            continue;
+        mem_auto char *path = volume_path(pod_dir, kind, volume);
+        bool is_mounted = *json_str_or_empty(volume, "emptyDir", "medium");
+        if (has_payload(kind) ? !payload_is_intact(path)
+            : is_mounted      ? !mounts_has(path)
+                              : access(path, F_OK))
+            return false;
+    }
+    return true;
+}
+
 const char *volume_plugin(const json_t *volume)
 {
     enum volume_kind kind = kind_of(volume);
@@ -471,6 +495,7 @@ static int add_mount(struct pod_mounts *mounts, const json_t *pod, const json_t 
         json_bool_at(mount, "readOnly") || !writable || json_bool_at(volume, kinds[kind].member, "readOnly");
     mem_auto char *inside = storage_mount_path(mount);
     pod_mounts_add(mounts, path, inside, read_only);
+    mounts->items[mounts->count - 1].is_payload = has_payload(kind) && !sub.len;
     mounts->items[mounts->count - 1].unmapped = kind == IMAGE;
     mounts->items[mounts->count - 1].relabel =
         is_linked(kind) ? claim_volume_relabels(pod_dir, name) : kind != HOST_PATH && kind != IMAGE;
@@ -519,7 +544,7 @@ int volume_mounts(struct pod_mounts *mounts, const json_t *pod, const json_t *co
         if (rc)
             return rc;
     }
-    return add_devices(mounts, pod, container, pod_dir, err);
+    return pod_mounts_make_nested_points(mounts, err) ?: add_devices(mounts, pod, container, pod_dir, err);
 }
 
 static bool source_is(const json_t *holder, bool secret, const char *name)

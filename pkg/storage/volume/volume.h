@@ -54,6 +54,9 @@ void volume_put_metrics(struct buf *out);
 /* The plugin of an entry of a pod's volumes, such as "kubernetes.io/secret"; static. NULL: it has none. */
 const char *volume_plugin(const json_t *volume);
 
+/* False if a volume that exists only for the pod has lost files, or its mount, since it was set up. */
+bool volume_all_intact(const json_t *pod, const char *pod_dir);
+
 /* Unmounts and removes all below pod_dir. Succeeds when there is nothing. */
 int volume_teardown_all(const char *pod_dir, struct err *err);
 

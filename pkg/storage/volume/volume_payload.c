@@ -166,10 +166,30 @@ static int link_names(const char *dir, const struct payload *payload, struct err
     return 0;
 }
 
+/* Whether each name that is listed in one directory can be opened in the other. */
+static bool has_names_of(const char *dir, const char *listed)
+{
+    DIR *d = opendir(listed);
+    bool has = d != NULL;
+    for (const struct dirent *entry; has && (entry = readdir(d));) {
+        mem_auto char *path = mem_printf("%s/%s", dir, entry->d_name);
+        has = !access(path, F_OK);
+    }
+    if (d)
+        closedir(d);
+    return has;
+}
+
+bool payload_is_intact(const char *dir)
+{
+    mem_auto char *data = mem_printf("%s/..data", dir);
+    return has_names_of(dir, data) && has_names_of(dir, dir);
+}
+
 int payload_write(const char *dir, const struct payload *payload, struct err *err)
 {
     if (same_payload(dir, payload))
-        return 0;
+        return link_names(dir, payload, err);
     char old[512] = "";
     char *data mem_auto = mem_printf("%s/..data", dir);
     char *next mem_auto = mem_printf("%s/..data_tmp", dir);

@@ -43,4 +43,7 @@ bool payload_path_valid(const char *path);
 /* Makes dir show exactly the payload; does nothing when it does so already. */
 int payload_write(const char *dir, const struct payload *payload, struct err *err);
 
+/* Whether dir has a payload, with all its names and links. The contents are not checked. */
+bool payload_is_intact(const char *dir);
+
 #endif
