@@ -94,7 +94,8 @@ def interrupted_work_is_repeated(c):
     """If a pod with init containers and OnFailure loses its sandbox, Kubernetes takes the exit code 0 after its SIGTERM for success."""
     for name in c.containers():
         is_false_success = c.kubernetes.get(f"{name} state", "").startswith("terminated Completed") and c.kubernetes[f"{name} log"].endswith("TERM")
-        if "the sandbox dies" in c.labels and is_false_success and c.katena[f"{name} log"].startswith(c.kubernetes[f"{name} log"] + ", start"):
+        if "the sandbox dies" in c.labels and is_false_success and c.katena["running"] and c.katena["pod"] in ("Pending", "Running") and (
+                c.kubernetes["pod"] == "Succeeded" or c.katena[f"{name} log"].startswith(c.kubernetes[f"{name} log"] + ", start")):
             c.view, c.is_last = dict(c.katena), True
 
 
@@ -118,6 +119,8 @@ def exits_are_reported_while_others_stop(c):
             c.allow(f"{name} details", "")
             for key in READINESS:
                 c.allow(key, "False .*")
+            if c.kubernetes["Initialized"].startswith("False"):
+                c.allow("Initialized", "False .*")
 
 
 @deliberate

@@ -268,7 +268,9 @@ static const char *pod_phase(const struct kubelet_pod *pod, const struct pod_sta
         is_pending |= c->now.state != POD_STATE_EXITED && !is_shown_running(c) && !c->last.id;
         has_current_app |= is_current(c);
         goes_on |= c->now.state != POD_STATE_EXITED || will_restart(c, context);
-        has_failed |= is_bad || container_is_superseded(c);
+        /* One that was to run again has not completed, whatever it has exited with. */
+        has_failed |= is_bad || container_is_superseded(c) ||
+                      (pod->ended && pod_container_restarts(c, context->object));
     }
     if (is_pending || (awaits_sidecar && !has_current_app))
         return "Pending";

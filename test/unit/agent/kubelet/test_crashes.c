@@ -384,9 +384,18 @@ static void fail_post_start(void)
     expect_log("start app, stop app, start app, ");
 }
 
+static void lose_only_sandbox(void)
+{
+    create_pod("'restartPolicy':'Never','containers':[{" SERVER_APP ",'restartPolicy':'Always'}]");
+    json_decref(await(is_ready));
+    restart_after(kill_sandbox_process);
+    expect_end("Failed", 0);
+}
+
 static void test_a_container_that_was_stopped_has_not_succeeded(void **state)
 {
     (void)state;
+    live(lose_only_sandbox, -1);
     live(fail_liveness, -1);
     live(fail_post_start, -1);
 }
@@ -667,7 +676,7 @@ static void label_during_sync(void)
 {
     set_slow(true);
     create_pod("'containers':[{" SERVER_APP "}],'volumes':[{'name':'d','downwardAPI':{'items':[{'path':'"
-                                            "labels','fieldRef':{'fieldPath':'metadata.labels'}}]}}]");
+               "labels','fieldRef':{'fieldPath':'metadata.labels'}}]}}]");
     json_decref(await(is_being_created));
     json_auto_t *patch = jq("{'metadata':{'labels':{'late':'true'}}}");
     patch_pod(NULL, patch);
