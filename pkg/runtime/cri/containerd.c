@@ -48,20 +48,36 @@ static void sleep_ms(int ms)
     poll(NULL, 0, ms);
 }
 
-pid_t containerd__running_pid(const struct containerd__paths *paths)
+static bool has_own_config(const struct containerd__paths *paths, pid_t pid)
 {
-    char *text mem_auto = containerd__read_file(paths->pid);
-    pid_t pid = text ? (pid_t)strtol(text, NULL, 10) : 0;
-    if (pid <= 0)
-        return 0;
     char proc[64];
     snprintf(proc, sizeof(proc), "/proc/%d/cmdline", (int)pid);
     char *command mem_auto = containerd__read_file(proc);
     /* containerd\0--config\0<path>: the path is the third of the words. */
     if (!command || !*command)
-        return 0;
+        return false;
     const char *flag = command + strlen(command) + 1;
-    return strcmp(flag, "--config") == 0 && strcmp(flag + 9, paths->config) == 0 ? pid : 0;
+    return strcmp(flag, "--config") == 0 && strcmp(flag + 9, paths->config) == 0;
+}
+
+static pid_t recorded_pid(const struct containerd__paths *paths)
+{
+    char *text mem_auto = containerd__read_file(paths->pid);
+    pid_t pid = text ? (pid_t)strtol(text, NULL, 10) : 0;
+    return has_own_config(paths, pid) ? pid : 0;
+}
+
+static int record_pid(const struct containerd__paths *paths, pid_t pid, struct err *err)
+{
+    char text[32];
+    snprintf(text, sizeof(text), "%d\n", (int)pid);
+    return containerd__write_file(paths->pid, text, 0644, err);
+}
+
+pid_t containerd__running_pid(const struct containerd__paths *paths)
+{
+    pid_t pid = containerd__listener(paths->socket);
+    return has_own_config(paths, pid) ? pid : recorded_pid(paths);
 }
 
 /* Our environment, and a GOGC that trades CPU time for memory (docs/results/node.md) unless that has one. The
@@ -126,9 +142,7 @@ int containerd__spawn(const struct containerd__paths *paths, pid_t *pid, struct 
         errno = error;
         return err_set_errno(err, "fork");
     }
-    char text[32];
-    snprintf(text, sizeof(text), "%d\n", (int)*pid);
-    return containerd__write_file(paths->pid, text, 0644, err);
+    return record_pid(paths, *pid, err);
 }
 
 void containerd__end_process(pid_t pid, int grace_ms)
@@ -248,10 +262,21 @@ static void *supervise(void *arg)
     return NULL;
 }
 
+/* Releases up to 0.11.0 may have started and recorded a second one, which waits for the database. */
+static pid_t adopt(const struct containerd__paths *paths)
+{
+    pid_t pid = containerd__running_pid(paths), recorded = recorded_pid(paths);
+    if (recorded && recorded != pid)
+        containerd__end_process(recorded, 0);
+    if (pid)
+        record_pid(paths, pid, NULL);
+    return pid;
+}
+
 /* Takes over a running containerd, unless it has read something at its start that has changed since. */
 static int attach_or_spawn(struct containerd *c, pid_t ahead, bool config_changed, struct err *err)
 {
-    c->pid = ahead ?: containerd__running_pid(&c->paths);
+    c->pid = ahead ?: adopt(&c->paths);
     if (c->pid && (config_changed || !containerd__has_same_inputs(&c->paths))) {
         log_info("containerd", "restarting for a changed %s; containers keep running",
                  config_changed ? "configuration" : "environment, binary or set of trusted CAs");

@@ -1,5 +1,5 @@
 /* Finds the ctr that fits a containerd; see containerd.h. */
-#include "cri/containerd.h"
+#include "cri/containerd_internal.h"
 
 #include "base/mem.h"
 #include "base/subprocess.h"
@@ -12,8 +12,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-/* The process that listens there, if it is root's; otherwise 0. */
-static pid_t listener_of(const char *endpoint)
+pid_t containerd__listener(const char *endpoint)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     struct ucred peer = {0};
@@ -38,7 +37,7 @@ static bool is_same_file(const char *one, const char *other)
 
 char *containerd_find_ctr(const char *endpoint)
 {
-    const pid_t pid = listener_of(endpoint);
+    const pid_t pid = containerd__listener(endpoint);
     char binary[PATH_MAX] = "";
     mem_auto char *link = mem_printf("/proc/%d/exe", (int)pid);
     if (pid && readlink(link, binary, sizeof(binary) - 1) > 0) {

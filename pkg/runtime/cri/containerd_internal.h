@@ -39,7 +39,11 @@ int containerd__write_hosts(const struct containerd_options *options, struct err
 bool containerd__is_configured(const struct containerd__paths *paths,
                                const struct containerd_options *options);
 
-/* The process that was started with this node's configuration and still runs; 0: none. */
+/* The process that listens on a socket, if it is root's; otherwise 0. */
+pid_t containerd__listener(const char *endpoint);
+
+/* The containerd with this node's configuration that serves the socket, or else the one in the PID file,
+ * which may be starting; 0: none. */
 pid_t containerd__running_pid(const struct containerd__paths *paths);
 
 /* Starts containerd in a session of its own, and writes its pid file. */

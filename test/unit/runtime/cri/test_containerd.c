@@ -246,6 +246,24 @@ static void test_attach_and_respawn(void **state)
     pod_remove(&pod);
 }
 
+static void test_attach_without_pid_file(void **state)
+{
+    (void)state;
+    struct containerd_options options = {
+        .data_dir = fixture.dir, .pod_cidr = "10.199.1.0/24", .bridge = "kattest1"};
+    mem_auto char *path = mem_printf("%s/containerd/containerd.pid", fixture.dir);
+    const char *const contents[] = {NULL, "", "1\n"};
+    pid_t before = fixture_pid();
+    for (size_t i = 0; i < sizeof(contents) / sizeof(*contents); i++) {
+        containerd_release(fixture.containerd);
+        fixture.containerd = NULL;
+        OK(contents[i] ? file_replace_durably(path, contents[i], strlen(contents[i]), err) : unlink(path));
+        assert_int_equal(containerd_start_ahead(&options), 0);
+        OK(containerd_start(&fixture.containerd, &options, err));
+        assert_int_equal(fixture_pid(), before);
+    }
+}
+
 /* Never a second one, and none by a configuration that is outdated. */
 static void test_start_ahead(void **state)
 {
@@ -316,13 +334,10 @@ static int teardown(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_version_and_latency),
-        cmocka_unit_test(test_errors),
-        cmocka_unit_test(test_pod_and_exit_events),
-        cmocka_unit_test(test_an_abort_lets_commands_start),
-        cmocka_unit_test(test_attach_and_respawn),
-        cmocka_unit_test(test_start_ahead),
-        cmocka_unit_test(test_another_sandbox_image_is_replaced),
+        cmocka_unit_test(test_version_and_latency), cmocka_unit_test(test_errors),
+        cmocka_unit_test(test_pod_and_exit_events), cmocka_unit_test(test_an_abort_lets_commands_start),
+        cmocka_unit_test(test_attach_and_respawn),  cmocka_unit_test(test_attach_without_pid_file),
+        cmocka_unit_test(test_start_ahead),         cmocka_unit_test(test_another_sandbox_image_is_replaced),
     };
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
