@@ -6,18 +6,18 @@
 #include "base/mem.h"
 #include "cri/oci_runtime.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <string.h>
 
 /* A container may be older than the key (pki/pki_bundle.c). */
-static bool read_keys(struct buf *keys, const char *path)
+static int read_keys(struct buf *keys, const char *path, struct err *err)
 {
     mem_auto char *former = mem_printf("%s.former", path);
-    if (file_read(keys, path, NULL) || keys->len != ENCRYPTED_ENV_KEY_SIZE)
-        return false;
+    if (file_read(keys, path, err))
+        return err->code;
+    if (keys->len != ENCRYPTED_ENV_KEY_SIZE)
+        return err_set(err, ERR_CORRUPT, "%s is damaged", path);
     file_read(keys, former, NULL);
-    return true;
+    return 0;
 }
 
 int cmd_oci_runtime(int argc, char **argv)
@@ -34,11 +34,12 @@ int cmd_oci_runtime(int argc, char **argv)
     buf_auto struct buf keys = BUF_INIT;
     struct err err;
     bool sealed = *argv[2];
-    if (sealed && !read_keys(&keys, argv[2])) {
-        fprintf(stderr, "katena oci-runtime: cannot read %s: %s\n", argv[2], strerror(errno));
-        return 1;
-    }
-    oci_runtime_exec(argv[1], &keys, argv + 2, &err);
-    fprintf(stderr, "katena oci-runtime: %s\n", err.message);
+    if (sealed && read_keys(&keys, argv[2], &err))
+        err_wrap(&err, "cannot read the key of encrypted variables");
+    else
+        oci_runtime_exec(argv[1], &keys, argv + 2, &err);
+    mem_auto char *message = mem_printf("katena oci-runtime: %s", err.message);
+    oci_runtime_log_error(argv + 3, message);
+    fprintf(stderr, "%s\n", message);
     return 1;
 }

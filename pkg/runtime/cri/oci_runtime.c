@@ -3,11 +3,13 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
+#include "codec/utf8.h"
 #include "cri/checkpoint_restore.h"
 #include "cri/oci_hold.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -166,6 +168,20 @@ static int open_exec(char **argv, const struct buf *keys, struct err *err)
         return fd;
     *process = mem_printf("/proc/self/fd/%d", fd); /* argv's until the exec */
     return 0;
+}
+
+void oci_runtime_log_error(char **argv, const char *message)
+{
+    char **path = option_value(argv, "--log", "--log");
+    int fd = path ? open(*path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644) : -1;
+    if (fd < 0)
+        return;
+    buf_auto struct buf valid = BUF_INIT, line = BUF_INIT;
+    utf8_append_mended(&valid, message, strlen(message));
+    json_auto_t *entry = json_pack("{ss ss}", "level", "error", "msg", buf_str(&valid));
+    json_dump_buf(&line, entry);
+    dprintf(fd, "%s\n", buf_str(&line));
+    close(fd);
 }
 
 int oci_runtime_exec(const char *runc, const struct buf *keys, char **argv, struct err *err)

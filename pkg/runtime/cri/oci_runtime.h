@@ -30,4 +30,7 @@ int oci_runtime_open(struct buf *json, const uint8_t key[ENCRYPTED_ENV_KEY_SIZE]
  * only when that fails. keys: those to try, concatenated; empty where nothing is encrypted. */
 int oci_runtime_exec(const char *runc, const struct buf *keys, char **argv, struct err *err);
 
+/* Appends an error to the file of the option --log, as runc does. containerd takes its message from there. */
+void oci_runtime_log_error(char **argv, const char *message);
+
 #endif

@@ -89,5 +89,9 @@ int env_file_read(struct buf *out, const char *dir, const char *path, const char
         buf_append(&text, part, (size_t)got);
     rc = got < 0 ? err_set_errno(err, "read env file \"%s\"", path) : 0;
     close(fd);
-    return rc ? rc : env_file_find(out, buf_str(&text), key, err);
+    if (rc)
+        return rc;
+    const char *start = buf_str(&text), *end = start + strlen(start);
+    rc = env_file_find(out, start, key, err);
+    return !out->len && end < start + text.len ? refuse(start, end, "has a NUL byte", err) : rc;
 }

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "codec/utf8.h"
 #include "kubelet/container/env_file.h"
 #include "volume/volume.h"
 
@@ -40,10 +41,13 @@ static size_t variable_bytes(const char *name, const json_t *value)
     return value ? strlen(name) + 1 + json_string_length(value) + ENTRY_BYTES : 0;
 }
 
+/* The OCI configuration is JSON, which has only UTF-8. containerd, too, writes U+FFFD for any other byte. */
 static int set_variable(struct variables *env, const char *name, const char *text, size_t len,
                         struct err *err)
 {
-    json_t *value = json_stringn_nocheck(text, len);
+    buf_auto struct buf valid = BUF_INIT;
+    utf8_append_mended(&valid, text, len);
+    json_t *value = json_stringn_nocheck(buf_str(&valid), valid.len);
     env->bytes += variable_bytes(name, value) - variable_bytes(name, json_object_get(env->values, name));
     json_object_set_new(env->values, name, value);
     return env->bytes > EXEC_BYTES_MAX ? too_large("the environment variables", "", err) : 0;

@@ -58,6 +58,11 @@ static void test_only_plain_files_of_the_volume_are_read(void **state)
     assert_int_equal(env_file_read(&value, volume, "pipe", "K", &err), ERR_INVALID);
     assert_int_equal(env_file_read(&value, top, "volume/up", "K", &err), 0);
     assert_string_equal(buf_str(&value), "v");
+    assert_int_equal(write(fd, "\nN='a\0b'", 8), 8);
+    buf_clear(&value);
+    assert_int_equal(env_file_read(&value, top, "file", "N", &err), ERR_INVALID);
+    assert_string_equal(err.message, "couldn't parse env file: line 2 has a NUL byte");
+    assert_int_equal(env_file_read(&value, top, "file", "K", &err), 0);
     assert_int_equal(ftruncate(fd, 2 << 20), 0);
     assert_int_equal(env_file_read(&value, top, "file", "K", &err), ERR_INVALID);
     close(fd);

@@ -1,4 +1,5 @@
-/* Texts with U+0000 on their way into containers: a file has it, a process cannot. */
+/* Texts with U+0000 on their way into containers: a file has it, a process cannot. Also bytes that are not
+ * UTF-8. */
 #include "unit.h"
 
 #include "base/mem.h"
@@ -15,13 +16,18 @@ static json_t *parse(const char *text)
     return value;
 }
 
-/* A client that knows the ConfigMap c with the text "a", NUL, "b". */
+/* A client that knows the ConfigMap c with the text "a", NUL, "b", the Secret nul with the same, and the
+ * Secret latin with "caf\351". */
 static struct fake_client *client_new(void)
 {
     struct fake_client *client = fake_client_new();
     json_auto_t *map =
         parse("{\"metadata\":{\"name\":\"c\",\"namespace\":\"n\"},\"data\":{\"f\":\"a\\u0000b\"}}");
     assert_int_equal(client_create(&client->base, &kube_configmaps, "n", map, NULL, NULL), 0);
+    json_auto_t *nul = parse("{\"metadata\":{\"name\":\"nul\"},\"data\":{\"f\":\"YQBi\"}}");
+    json_auto_t *latin = parse("{\"metadata\":{\"name\":\"latin\"},\"data\":{\"f\":\"Y2Fm6Q==\"}}");
+    assert_int_equal(client_create(&client->base, &kube_secrets, "n", nul, NULL, NULL), 0);
+    assert_int_equal(client_create(&client->base, &kube_secrets, "n", latin, NULL, NULL), 0);
     return client;
 }
 
@@ -73,8 +79,25 @@ static void test_processes_do_not(void **state)
         "environment variable E has a NUL byte, which cannot be passed to a process");
     expect_refused("{\"env\":[{\"name\":\"E\",\"value\":\"x\\u0000\"}]}",
                    "environment variable E has a NUL byte, which cannot be passed to a process");
+    expect_refused("{\"envFrom\":[{\"secretRef\":{\"name\":\"nul\"}}]}",
+                   "environment variable f has a NUL byte, which cannot be passed to a process");
     expect_refused("{\"args\":[\"x\\u0000\"]}",
                    "an argument has a NUL byte, which cannot be passed to a process");
+}
+
+static void test_variables_become_utf8(void **state)
+{
+    (void)state;
+    struct fake_client *client = client_new();
+    json_auto_t *pod = parse("{\"metadata\":{\"name\":\"p\",\"namespace\":\"n\"}}"), *env = NULL;
+    json_auto_t *container =
+        parse("{\"envFrom\":[{\"secretRef\":{\"name\":\"latin\"}}],\"env\":["
+              "{\"name\":\"E\",\"valueFrom\":{\"secretKeyRef\":{\"name\":\"latin\",\"key\":\"f\"}}}]}");
+    struct err err;
+    assert_int_equal(pod_env(&env, &client->base, &(struct fields_context){.pod = pod}, container, &err), 0);
+    assert_string_equal(json_str(env, "f"), "caf\uFFFD");
+    assert_string_equal(json_str(env, "E"), "caf\uFFFD");
+    fake_client_free(client);
 }
 
 static void test_output_of_probes_goes_on_behind_it(void **state)
@@ -90,6 +113,7 @@ static void test_output_of_probes_goes_on_behind_it(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_files_have_it),
     cmocka_unit_test(test_processes_do_not),
+    cmocka_unit_test(test_variables_become_utf8),
     cmocka_unit_test(test_output_of_probes_goes_on_behind_it),
 };
 
