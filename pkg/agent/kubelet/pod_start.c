@@ -9,6 +9,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "cri/oci_runtime.h"
+#include "cri/pause_image.h"
 #include "helpers/network.h"
 #include "kubelet/container/pod_config.h"
 #include "kubelet/container/pod_dns.h"
@@ -278,6 +279,8 @@ static int create_sandbox(struct kubelet_pod *pod, const json_t *object)
         rc = pod_cgroup_create(object, &err) ?: pod_cgroup_limit_pids(object, k->settings.pod_pids_max, &err);
     if (rc == 0 && json_is_false(json_at(object, "spec", "hostUsers")))
         rc = user_range_take(pod, &err);
+    if (rc == 0 && k->sandbox_image)
+        rc = pause_image_ensure(k->rt, k->data_dir, &err);
     if (rc == 0) {
         struct pod_config_context context = config_context(pod, object, logs);
         Cri__PodSandboxConfig *config = sandbox_config(pod, object, &context, attempt);

@@ -5,12 +5,11 @@
  */
 #include "cri/containerd_internal.h"
 
-#include "base/buf.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
-#include "cri/image.h"
+#include "cri/pause_image.h"
 #include "cri/registry_hosts.h"
 #include "cri/runtime.h"
 
@@ -186,54 +185,6 @@ static int wait_until_ready(const struct containerd__paths *paths, pid_t pid, st
     return rc;
 }
 
-static int has_pause_image(struct cri_runtime *rt, const char *id, bool *present, struct err *err)
-{
-    Cri__ImageStatusResponse *status = NULL;
-    int rc = rt->ops->image_status(rt, CONTAINERD_PAUSE_IMAGE, &status, err);
-    *present = rc == 0 && status->image && !strcmp(status->image->id, id);
-    cri_free(status);
-    return rc;
-}
-
-static int write_archive(const char *path, const struct buf *archive, struct err *err)
-{
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return err_set_errno(err, "create %s", path);
-    bool ok = write(fd, archive->data, archive->len) == (ssize_t)archive->len;
-    int rc = ok ? 0 : err_set_errno(err, "write %s", path);
-    close(fd);
-    return rc;
-}
-
-/* It replaces another image of that name, such as the empty one of 0.10.1 on arm64. The CRI plugin learns of
- * an imported image by an event, shortly after the import. */
-static int ensure_pause_image(const struct containerd__paths *paths, struct err *err)
-{
-    struct cri_runtime *rt = cri_connect(paths->socket);
-    char *tar mem_auto = mem_printf("%s/pause.tar", paths->dir);
-    struct buf archive buf_auto = BUF_INIT;
-    char id[IMAGE_ID_MAX];
-    bool present = false;
-    image_pause_archive(&archive, id, CONTAINERD_PAUSE_IMAGE);
-    int rc = has_pause_image(rt, id, &present, err);
-    if (rc == 0 && !present) {
-        rc = write_archive(tar, &archive, err);
-        if (rc == 0)
-            rc = containerd_import(paths->socket, tar, err);
-        unlink(tar);
-        for (int i = 0; rc == 0 && !present; i++) {
-            if (i > 0)
-                sleep_ms(10);
-            rc = has_pause_image(rt, id, &present, err);
-            if (rc == 0 && !present && i == 500)
-                rc = err_set(err, ERR_TIMEOUT, "the sandbox image does not appear after its import");
-        }
-    }
-    cri_disconnect(rt);
-    return rc;
-}
-
 /* Waits for the end of containerd or of the supervision; true: containerd ended. */
 static bool wait_for_end(struct containerd *c)
 {
@@ -274,9 +225,10 @@ static pid_t adopt(const struct containerd__paths *paths)
 }
 
 /* Takes over a running containerd, unless it has read something at its start that has changed since. */
-static int attach_or_spawn(struct containerd *c, pid_t ahead, bool config_changed, struct err *err)
+static int attach_or_spawn(struct containerd *c, const struct containerd_options *options,
+                           bool config_changed, struct err *err)
 {
-    c->pid = ahead ?: adopt(&c->paths);
+    c->pid = options->ahead ?: adopt(&c->paths);
     if (c->pid && (config_changed || !containerd__has_same_inputs(&c->paths))) {
         log_info("containerd", "restarting for a changed %s; containers keep running",
                  config_changed ? "configuration" : "environment, binary or set of trusted CAs");
@@ -288,7 +240,11 @@ static int attach_or_spawn(struct containerd *c, pid_t ahead, bool config_change
     int rc = c->pid ? 0 : containerd__spawn(&c->paths, &c->pid, err);
     if (rc == 0)
         rc = wait_until_ready(&c->paths, c->pid, err);
-    return rc ? rc : ensure_pause_image(&c->paths, err);
+    struct cri_runtime *rt = cri_connect(c->paths.socket);
+    if (rc == 0)
+        rc = pause_image_ensure(rt, options->data_dir, err);
+    cri_disconnect(rt);
+    return rc;
 }
 
 pid_t containerd_start_ahead(const struct containerd_options *options)
@@ -330,7 +286,7 @@ int containerd_start(struct containerd **out, const struct containerd_options *o
     if (rc == 0)
         rc = containerd__prepare_results(options->data_dir, err);
     if (rc == 0)
-        rc = attach_or_spawn(c, options->ahead, changed, err);
+        rc = attach_or_spawn(c, options, changed, err);
     c->stop_fd = rc == 0 ? eventfd(0, EFD_CLOEXEC) : -1;
     if (rc == 0 && c->stop_fd < 0)
         rc = err_set(err, ERR_INTERNAL, "cannot supervise containerd");
