@@ -473,7 +473,7 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
     if (rc == 0)
         rc = kubelet_find_abilities(k, err);
     if (rc == 0 && k->own_containerd)
-        k->shim_groups = shim_groups_new(k->rt);
+        k->shim_groups = shim_groups_new(k->rt, k->data_dir);
     if (rc == 0)
         k->devices = devices_new(k);
     if (rc == 0)

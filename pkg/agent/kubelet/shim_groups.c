@@ -3,7 +3,9 @@
 
 #include "base/mem.h"
 #include "base/portable.h"
+#include "cri/containerd.h"
 #include "cri/oci_runtime.h"
+#include "cri/shim.h"
 
 #include <jansson.h>
 #include <pthread.h>
@@ -26,6 +28,7 @@ struct shim_group {
 struct shim_groups {
     pthread_mutex_t lock;
     pthread_cond_t joined;
+    char *endpoint;
     char *prefix; /* of the names. It has containerd's version, so that no new pod gets an outdated shim */
     size_t next;  /* where the search for an unused group begins */
     struct shim_group all[GROUPS_MAX];
@@ -62,7 +65,7 @@ static char *version_of(struct cri_runtime *rt)
     return version;
 }
 
-struct shim_groups *shim_groups_new(struct cri_runtime *rt)
+struct shim_groups *shim_groups_new(struct cri_runtime *rt, const char *data_dir)
 {
     mem_auto char *version =
         portable_shell() ? version_of(rt) : NULL; /* see begin_script in pkg/runtime/cri */
@@ -72,6 +75,7 @@ struct shim_groups *shim_groups_new(struct cri_runtime *rt)
     struct shim_groups *groups = mem_zalloc(sizeof(*groups));
     pthread_mutex_init(&groups->lock, NULL);
     pthread_cond_init(&groups->joined, NULL);
+    groups->endpoint = containerd_socket(data_dir);
     groups->prefix = mem_printf("katena-%s-", version);
     for (size_t i = 0; i < list->n_items; i++)
         adopt(groups, list->items[i]);
@@ -87,6 +91,7 @@ void shim_groups_free(struct shim_groups *groups)
         json_decref(groups->all[i].running);
     pthread_cond_destroy(&groups->joined);
     pthread_mutex_destroy(&groups->lock);
+    free(groups->endpoint);
     free(groups->prefix);
     free(groups);
 }
@@ -151,18 +156,33 @@ static void annotate(Cri__PodSandboxConfig *config, char *name)
     config->annotations[config->n_annotations++] = pair;
 }
 
+/* *member is a sandbox that runs in the group, the caller's; NULL: the group is new. */
+static struct shim_group *reserve(struct shim_groups *groups, char **member)
+{
+    pthread_mutex_lock(&groups->lock);
+    struct shim_group *group = choose(groups);
+    *member = group ? mem_strdup(json_object_iter_key(json_object_iter(group->running))) : NULL;
+    if (group)
+        group->joining++;
+    pthread_mutex_unlock(&groups->lock);
+    return group;
+}
+
 struct shim_group *shim_groups_join(struct shim_groups *groups, Cri__PodSandboxConfig *config)
 {
     if (!groups)
         return NULL;
-    pthread_mutex_lock(&groups->lock);
-    struct shim_group *group = choose(groups);
-    if (group) {
-        group->joining++;
-        annotate(config, mem_printf("%s%td", groups->prefix, group - groups->all));
+    for (;;) {
+        mem_auto char *member = NULL;
+        struct shim_group *group = reserve(groups, &member);
+        if (!group)
+            return NULL;
+        if (!member || shim_answers(groups->endpoint, member)) {
+            annotate(config, mem_printf("%s%td", groups->prefix, group - groups->all));
+            return group;
+        }
+        shim_groups_joined(groups, group, NULL);
     }
-    pthread_mutex_unlock(&groups->lock);
-    return group;
 }
 
 void shim_groups_joined(struct shim_groups *groups, struct shim_group *group, const char *sandbox_id)

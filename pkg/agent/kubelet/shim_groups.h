@@ -18,11 +18,12 @@ struct shim_groups;
 
 /* For the node's own containerd, with the groups of the sandboxes that run. NULL: its shims are not to be
  * shared, or it does not answer. */
-struct shim_groups *shim_groups_new(struct cri_runtime *rt);
+struct shim_groups *shim_groups_new(struct cri_runtime *rt, const char *data_dir);
 void shim_groups_free(struct shim_groups *groups);
 
 /* Before a sandbox is created: chooses its group, and adds the annotation to config. It may wait some seconds
- * for a shim that is starting. The result, which may be NULL, has to be passed to shim_groups_joined. */
+ * for a shim that is starting or does not answer. The result, which may be NULL, has to be passed to
+ * shim_groups_joined. */
 struct shim_group *shim_groups_join(struct shim_groups *groups, Cri__PodSandboxConfig *config);
 /* sandbox_id is NULL if the creation has failed. */
 void shim_groups_joined(struct shim_groups *groups, struct shim_group *group, const char *sandbox_id);

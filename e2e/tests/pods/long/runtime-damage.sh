@@ -23,3 +23,12 @@ echo "the sandbox image is built again"
 images rm --sync $(images ls | awk -v digest="$(images ls | awk '/pause:1/ { print $3 }')" '$3 == digest { print $1 }')
 check_output_lacks pause images ls
 start first
+
+echo "a new pod does not wait for a shim that hangs"
+shim=$(runtime_shim first)
+kill -STOP "$shim"
+start second
+kill -CONT "$shim"
+start third
+check_equal "$(runtime_shim third)" "$(runtime_shim second)"
+check_output_lacks FailedCreatePodSandBox k get events
