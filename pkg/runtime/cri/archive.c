@@ -12,6 +12,8 @@
 #include "cri/archive_reader.h"
 #include "cri/containerd.h"
 #include "cri/image.h"
+#include "cri/runtime.h"
+#include "cri/store.h"
 #include "pack/flow.h"
 
 #include <fcntl.h>
@@ -44,15 +46,6 @@ static char *stamp_of(const struct stat *st)
                       (intmax_t)st->st_ctim.tv_sec, st->st_ctim.tv_nsec);
 }
 
-/* A record may have been copied from another node, together with its archive. */
-static char *identity_of(const char *dir)
-{
-    struct statx st = {0};
-    statx(AT_FDCWD, dir, 0, STATX_INO | STATX_BTIME, &st);
-    return mem_printf("%ju %jd.%09u", (uintmax_t)st.stx_ino, (intmax_t)st.stx_btime.tv_sec,
-                      st.stx_btime.tv_nsec);
-}
-
 static json_t *read_record(const char *archive)
 {
     mem_auto char *path = mem_printf("%s" ARCHIVE_RECORD_SUFFIX, archive);
@@ -72,6 +65,24 @@ static bool has_newer_empty_record(const char *archive, const struct stat *st)
     mem_auto char *path = mem_printf("%s" ARCHIVE_RECORD_SUFFIX, archive);
     struct stat record;
     return stat(path, &record) == 0 && record.st_size == 0 && record.st_mtime > st->st_ctime;
+}
+
+/* Releases up to 0.11.0 name the store by a directory ("INODE TIME"), which may have outlasted the images. */
+static bool has_valid_older_record(const char *endpoint, const json_t *record, const struct stat *st)
+{
+    if (!strchr(json_str_or_empty(record, "store"), ' ') || !is_unchanged(record, st))
+        return false;
+    const json_t *names = json_object_get(record, "names");
+    struct cri_runtime *rt = cri_connect(endpoint); /* which completes short names */
+    bool present = false;
+    for (size_t i = 0; !present && i < json_array_size(names); i++) {
+        Cri__ImageStatusResponse *status = NULL;
+        const char *name = json_or_empty_(json_array_get(names, i));
+        present = !rt->ops->image_status(rt, name, &status, NULL) && status->image;
+        cri_free(status);
+    }
+    cri_disconnect(rt);
+    return present;
 }
 
 /* A record that cannot be written costs another import. */
@@ -142,7 +153,9 @@ int archive_import_if_new(const struct archive_target *to, const char *path, boo
     if (!S_ISREG(st.st_mode))
         return err_set(err, ERR_CORRUPT, "it is not a regular file");
     json_auto_t *record = read_record(path);
-    mem_auto char *identity = identity_of(to->store);
+    mem_auto char *identity = NULL;
+    if (store_identity(to->endpoint, &identity, err))
+        return err->code;
     bool same_store = !strcmp(json_str_or_empty(record, "store"), identity);
     if (same_store && is_unchanged(record, &st))
         return 0;
@@ -150,7 +163,7 @@ int archive_import_if_new(const struct archive_target *to, const char *path, boo
     if (rc)
         return rc;
     bool known = (same_store && !strcmp(json_str_or_empty(record, "digest"), digest)) ||
-                 has_newer_empty_record(path, &st);
+                 has_valid_older_record(to->endpoint, record, &st) || has_newer_empty_record(path, &st);
     json_auto_t *names = known ? image_archive_names(path) : json_array();
     rc = known ? 0 : import_file(to, path, names, err);
     *imported = !known && !rc;

@@ -24,7 +24,6 @@ char *archive_stamp(const char *path);
 
 struct archive_target {
     const char *endpoint; /* of containerd */
-    const char *store;    /* a directory that lasts as long as its images */
     int cancel_fd;        /* the import ends when this can be read; 0: none */
 };
 

@@ -8,6 +8,8 @@
 #include <stdint.h>
 
 #define IMAGES GRPC_CONTAINERD "images.v1.Images/"
+#define LEASES GRPC_CONTAINERD "leases.v1.Leases/"
+#define IDENTITY_LEASE "katena-store"
 #define TIMEOUT_MS 120000
 
 /* protobuf-c has no const strings, and changes none that it sends. */
@@ -21,6 +23,17 @@ static int call(const char *endpoint, const char *method, const ProtobufCMessage
 {
     struct grpc_channel *channel = grpc_open(endpoint);
     int rc = grpc_call(channel, method, request, &store__image_message__descriptor, TIMEOUT_MS, out, err);
+    grpc_close(channel);
+    return rc;
+}
+
+static int call_named(const char *endpoint, const char *method, const char *name,
+                      const ProtobufCMessageDescriptor *type, ProtobufCMessage **out, struct err *err)
+{
+    Store__NameRequest request = STORE__NAME_REQUEST__INIT;
+    request.name = field(name);
+    struct grpc_channel *channel = grpc_open(endpoint);
+    int rc = grpc_call(channel, method, &request.base, type, TIMEOUT_MS, out, err);
     grpc_close(channel);
     return rc;
 }
@@ -73,4 +86,27 @@ int store_untag(const char *endpoint, const char *name, struct err *err)
     Store__NameRequest request = STORE__NAME_REQUEST__INIT;
     request.name = field(name);
     return call(endpoint, IMAGES "Delete", &request.base, NULL, err);
+}
+
+static int read_identity(const char *endpoint, char **identity, struct err *err)
+{
+    ProtobufCMessage *answer = NULL;
+    if (call_named(endpoint, LEASES "List", "id==" IDENTITY_LEASE, &store__lease_list__descriptor, &answer,
+                   err))
+        return err->code;
+    const Store__LeaseList *list = (Store__LeaseList *)answer;
+    const Store__Timestamp *created = list->n_leases ? list->leases[0]->created_at : NULL;
+    *identity = created ? mem_printf("%jd.%09d", (intmax_t)created->seconds, created->nanos) : NULL;
+    protobuf_c_message_free_unpacked(answer, NULL);
+    return *identity ? 0 : err_set(err, ERR_NOT_FOUND, "containerd has no lease " IDENTITY_LEASE);
+}
+
+/* It is the creation time of an empty lease, which is in the same database as the images. */
+int store_identity(const char *endpoint, char **identity, struct err *err)
+{
+    int rc = read_identity(endpoint, identity, err);
+    if (rc != ERR_NOT_FOUND)
+        return rc;
+    rc = call_named(endpoint, LEASES "Create", IDENTITY_LEASE, &store__lease_list__descriptor, NULL, err);
+    return rc && rc != ERR_EXISTS ? rc : read_identity(endpoint, identity, err);
 }

@@ -13,4 +13,7 @@ char *store_digest(const char *endpoint, const char *name, struct err *err);
 int store_tag(const char *endpoint, const char *source, const char *name, struct err *err);
 int store_untag(const char *endpoint, const char *name, struct err *err);
 
+/* A text without spaces that lasts as long as containerd's database; the caller's. */
+int store_identity(const char *endpoint, char **identity, struct err *err);
+
 #endif

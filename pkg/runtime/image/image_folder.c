@@ -155,11 +155,8 @@ static void watch(struct image_folder *f)
 
 static void scan(struct image_folder *f, int cancel_fd)
 {
-    mem_auto char *own = mem_printf("%s/containerd/root", f->options.data_dir);
-    /* Where another runtime has its store is unknown. */
-    const char *store = access(own, F_OK) == 0 ? own : f->options.data_dir;
     json_auto_t *before = f->files, *imported = json_object(), *others = json_object();
-    struct pass p = {f, {f->options.images->endpoint, store, cancel_fd}, imported, others};
+    struct pass p = {f, {f->options.images->endpoint, cancel_fd}, imported, others};
     struct dirent **entries = NULL;
     f->files = json_object();
     f->due_us = IMAGE_FOLDER_NEVER;

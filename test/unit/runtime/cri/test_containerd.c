@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "containerd_fixture.h"
+#include "cri/archive.h"
 #include "cri/store.h"
 
 #include <pthread.h>
@@ -313,6 +314,74 @@ static void test_another_sandbox_image_is_replaced(void **state)
     pod_remove(&pod);
 }
 
+static bool imports(const char *path)
+{
+    bool imported;
+    OK(archive_import_if_new(&(struct archive_target){.endpoint = containerd_endpoint(fixture.containerd)},
+                             path, &imported, err));
+    return imported;
+}
+
+/* CRI learns of a change by an event. */
+static void await_app_image(bool wanted)
+{
+    for (int i = 0;; i++) {
+        Cri__ImageStatusResponse *status = NULL;
+        OK(ops()->image_status(fixture.rt, "app:1", &status, err));
+        bool present = status->image;
+        cri_free(status);
+        if (present == wanted)
+            return;
+        assert_true(i < 3000);
+        usleep(20000);
+    }
+}
+
+static void write_older_record(const char *archive)
+{
+    mem_auto char *path = mem_printf("%s" ARCHIVE_RECORD_SUFFIX, archive);
+    json_auto_t *record = json_load_file(path, 0, NULL);
+    json_object_set_new(record, "store", json_string("12 1700000000.000000000"));
+    json_object_set_new(record, "names", json_pack("[s]", "app:1"));
+    assert_int_equal(json_dump_file(record, path, 0), 0);
+}
+
+/* It keeps its inode. */
+static void empty_database(void)
+{
+    struct containerd_options options = {
+        .data_dir = fixture.dir, .pod_cidr = "10.199.1.0/24", .bridge = "kattest1"};
+    mem_auto char *path =
+        mem_printf("%s/containerd/root/io.containerd.metadata.v1.bolt/meta.db", fixture.dir);
+    containerd_release(fixture.containerd);
+    fixture.containerd = NULL;
+    OK(containerd_stop_all(fixture.dir, err));
+    assert_int_equal(truncate(path, 0), 0);
+    OK(containerd_start(&fixture.containerd, &options, err));
+}
+
+static void test_archives_are_imported_into_a_new_database(void **state)
+{
+    (void)state;
+    mem_auto char *path = mem_printf("%s/app.tar", fixture.dir);
+    buf_auto struct buf archive = BUF_INIT;
+    char id[IMAGE_ID_MAX];
+    image_pause_archive(&archive, id, "docker.io/library/app:1");
+    OK(file_replace_durably(path, archive.data, archive.len, err));
+    assert_true(imports(path));
+    assert_false(imports(path));
+    await_app_image(true);
+    write_older_record(path);
+    assert_false(imports(path));
+    empty_database();
+    assert_true(imports(path));
+    OK(store_untag(containerd_endpoint(fixture.containerd), "docker.io/library/app:1", err));
+    assert_false(imports(path));
+    await_app_image(false);
+    write_older_record(path);
+    assert_true(imports(path));
+}
+
 static int setup(void **state)
 {
     (void)state;
@@ -334,10 +403,15 @@ static int teardown(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_version_and_latency), cmocka_unit_test(test_errors),
-        cmocka_unit_test(test_pod_and_exit_events), cmocka_unit_test(test_an_abort_lets_commands_start),
-        cmocka_unit_test(test_attach_and_respawn),  cmocka_unit_test(test_attach_without_pid_file),
-        cmocka_unit_test(test_start_ahead),         cmocka_unit_test(test_another_sandbox_image_is_replaced),
+        cmocka_unit_test(test_version_and_latency),
+        cmocka_unit_test(test_errors),
+        cmocka_unit_test(test_pod_and_exit_events),
+        cmocka_unit_test(test_an_abort_lets_commands_start),
+        cmocka_unit_test(test_attach_and_respawn),
+        cmocka_unit_test(test_attach_without_pid_file),
+        cmocka_unit_test(test_start_ahead),
+        cmocka_unit_test(test_another_sandbox_image_is_replaced),
+        cmocka_unit_test(test_archives_are_imported_into_a_new_database),
     };
     if (argc > 1)
         cmocka_set_test_filter(argv[1]);
