@@ -19,6 +19,7 @@
 #include "kubelet/eviction/disk_policy.h"
 #include "kubelet/image_watch.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/lost_containers.h"
 #include "kubelet/migrator.h"
 #include "kubelet/node/usage.h"
 #include "kubelet/partition/fence.h"
@@ -466,6 +467,8 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
     if (rc == 0 && options->imports_archives)
         k->image_watch = image_watch_new(k);
     k->migrator = options->migrator;
+    if (rc == 0 && k->own_containerd)
+        lost_containers_kill_all(k->data_dir);
     if (rc == 0)
         rc = find_pods(k, err);
     if (rc == 0 && k->migrator)

@@ -11,6 +11,7 @@
 #include "codec/json.h"
 #include "kubelet/host_logs.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/lost_containers.h"
 #include "kubelet/migrator.h"
 #include "kubelet/pod_listing.h"
 #include "kubelet/pod_records.h"
@@ -119,6 +120,7 @@ static void take_from_status(struct kubelet_container *c, const json_t *object)
     now.interrupted = pod_has_interrupted(c, now.id);
     now.image = mem_strdup(json_str(status, "image"));
     now.image_ref = mem_strdup(json_str(status, "imageID"));
+    lost_containers_kill(c, object, &now);
     pod_lock(c->pod);
     c->now = now;
     pod_unlock(c->pod);
@@ -136,6 +138,7 @@ static void take_last_from_status(struct kubelet_container *c, const json_t *obj
     struct kubelet_instance instance = is_behind ? instance_of_status(status, c->now.attempt - 1)
                                                  : instance_of_terminated(last, id, c->now.attempt - 1);
     instance.former = true;
+    lost_containers_kill(c, object, &instance);
     pod_lock(c->pod);
     c->last = instance;
     pod_unlock(c->pod);

@@ -78,6 +78,12 @@ int containerd_import(const char *endpoint, const char *tar_path, struct err *er
 int containerd_import_from(const char *endpoint, struct archive_reader *reader, int cancel_fd, json_t *names,
                            struct err *err);
 
+/* The process IDs of the node's shims: an array, the caller's. */
+json_t *containerd_shims(const char *data_dir);
+
+/* Releases the host ports, the network namespace and the addresses of a sandbox that containerd has lost. */
+void containerd_release_network(const char *data_dir, const char *sandbox_id);
+
 /* Ends everything that a node without a running katena left on the host: pods, shims, containerd, mounts
  * below data_dir, network namespaces, the bridge. Images stay. Succeeds when there is nothing. */
 int containerd_stop_all(const char *data_dir, struct err *err);

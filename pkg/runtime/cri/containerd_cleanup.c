@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mounts.h"
+#include "codec/json.h"
 #include "cri/runtime.h"
 
 #include <ctype.h>
@@ -107,6 +108,47 @@ bool containerd__has_shims(const char *socket)
     bool found = false;
     each_shim(socket, note_shim, &found);
     return found;
+}
+
+static bool list_shim(pid_t pid, void *pids)
+{
+    json_array_append_new(pids, json_integer(pid));
+    return true;
+}
+
+json_t *containerd_shims(const char *data_dir)
+{
+    mem_auto char *socket = containerd_socket(data_dir);
+    json_t *pids = json_array();
+    each_shim(socket, list_shim, pids);
+    return pids;
+}
+
+/* host-local has a file for each address, which begins with the ID of the sandbox. */
+static void release_lost_network(const char *path, const json_t *note, const char *data_dir)
+{
+    const json_t *ips = json_at(note, "result", "ips");
+    const char *id = json_str_or_empty(note, "containerId");
+    containerd__close_noted_ports(path, note);
+    release_network(path, note, NULL);
+    for (size_t i = 0; i < json_array_size(ips); i++) {
+        const char *address = json_str_or_empty(json_array_get(ips, i), "address");
+        mem_auto char *file =
+            mem_printf("%s/cni/networks/%s/%.*s", data_dir, json_str_or_empty(note, "networkName"),
+                       (int)strcspn(address, "/"), address);
+        mem_auto char *owner = containerd__read_file(file);
+        if (*id && owner && !strncmp(owner, id, strlen(id)))
+            unlink(file);
+    }
+}
+
+void containerd_release_network(const char *data_dir, const char *sandbox_id)
+{
+    struct containerd__paths paths;
+    mem_auto char *notes = mem_printf("*-%s-*", sandbox_id);
+    containerd__paths_init(&paths, data_dir);
+    containerd__each_note(&paths, notes, release_lost_network, data_dir);
+    containerd__paths_free(&paths);
 }
 
 void containerd__remove_bridge(const char *name)

@@ -80,6 +80,8 @@ const char *containerd__noted_network(const json_t *note); /* the path of the na
 
 /* host_ports.c: takes the rules and the notes of the pods on a bridge away. */
 void containerd__close_ports(const struct containerd__paths *paths, const char *bridge);
+/* Removes the rules of one pod; false: that has failed. */
+bool containerd__close_noted_ports(const char *path, const json_t *note);
 
 /* For a host that has no such directory: what is beside it (NULL: the host has it), and, in the process that
  * becomes containerd, mounts of its own in which it is there. That one makes system calls only. */

@@ -104,13 +104,17 @@ void containerd_restore_ports(const char *data_dir)
     containerd__paths_free(&paths);
 }
 
+bool containerd__close_noted_ports(const char *path, const json_t *note)
+{
+    bool closed = !has_ports(note) || run_plugin("DEL", note);
+    if (!closed)
+        log_warn("containerd", "cannot close the host ports of a pod (%s)", path);
+    return closed;
+}
+
 static void close_ports(const char *path, const json_t *note, const char *bridge)
 {
-    if (!is_on_bridge(note, bridge))
-        return;
-    if (has_ports(note) && !run_plugin("DEL", note))
-        log_warn("containerd", "cannot close the host ports of a pod (%s)", path);
-    else
+    if (is_on_bridge(note, bridge) && containerd__close_noted_ports(path, note))
         unlink(path);
 }
 

@@ -110,3 +110,10 @@ int store_identity(const char *endpoint, char **identity, struct err *err)
     rc = call_named(endpoint, LEASES "Create", IDENTITY_LEASE, &store__lease_list__descriptor, NULL, err);
     return rc && rc != ERR_EXISTS ? rc : read_identity(endpoint, identity, err);
 }
+
+bool store_lacks_container(const char *endpoint, const char *id)
+{
+    struct err err;
+    return call_named(endpoint, GRPC_CONTAINERD "containers.v1.Containers/Get", id,
+                      &store__name_request__descriptor, NULL, &err) == ERR_NOT_FOUND;
+}

@@ -32,3 +32,43 @@ kill -CONT "$shim"
 start third
 check_equal "$(runtime_shim third)" "$(runtime_shim second)"
 check_output_lacks FailedCreatePodSandBox k get events
+
+# lose_database [COMMAND...]: the command runs while katena and containerd are stopped.
+lose_database() {
+    node_end TERM
+    end_processes TERM "$(containerd_pid)"
+    rm "$DATA_DIR/containerd/root/io.containerd.metadata.v1.bolt/meta.db"
+    "$@"
+    node_start
+}
+addresses() { find "$DATA_DIR/cni/networks" -name '[0-9]*' | wc -l; }
+
+echo "after the loss of containerd's database, nothing is left of the earlier pods"
+k delete pod second
+before=$(runtime_process first)
+shims="$(runtime_shim first) $(runtime_shim third)"
+earlier="$shims $(pgrep -P "${shims/ /,}")"
+lose_database
+runtime_check_replaced first "$before" 1
+wait_equal 90 "1 true" k get pod third -o 'jsonpath={..restartCount} {..ready}'
+for pid in $earlier; do ! pid_running "$pid" || violated "process $pid of a lost pod still runs"; done
+check_equal "$(addresses)" 2
+
+echo "a lost container is also killed if its shim is gone"
+k delete pod third
+before=$(runtime_process first)
+lose_database kill -KILL "$(runtime_shim first)"
+runtime_check_replaced first "$before" 2
+
+echo "a container is not killed because the status of another pod names it"
+# Without limits, its cgroup is directly below the one that all nodes share.
+runtime_pod named | grep -v resources: | k create -f -
+runtime_await_pods
+before=$(runtime_process named)
+id=$(k get pod named -o 'jsonpath={.status.containerStatuses[0].containerID}')
+k run other --image katena.local/absent:1 --image-pull-policy Never
+wait_contains 90 ErrImageNeverPull k get pod other
+k patch pod other --subresource status --type json \
+    --patch "[{\"op\": \"add\", \"path\": \"/status/containerStatuses/0/containerID\", \"value\": \"$id\"}]"
+wait_contains 90 ContainerStatusUnknown k get pod other -o json
+check_equal "$(runtime_process named)" "$before"
