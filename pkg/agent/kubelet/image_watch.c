@@ -7,12 +7,15 @@
 #include "image/image_folder.h"
 #include "kubelet/kubelet_internal.h"
 
+#include <stdatomic.h>
+
 _Static_assert(IMAGE_FOLDER_NEVER == POOL_NEVER, "the task returns the folder's time");
 
 struct image_watch {
     struct task task; /* first */
     struct kubelet *kubelet;
     struct image_folder *folder;
+    atomic_bool rechecks;
 };
 
 static void report(void *kubelet, const char *problem)
@@ -25,6 +28,8 @@ static void report(void *kubelet, const char *problem)
 static int64_t run(struct task *task)
 {
     struct image_watch *w = (struct image_watch *)task;
+    if (atomic_exchange(&w->rechecks, false))
+        image_folder_recheck(w->folder);
     return image_folder_sync(w->folder, wakeups_stop_fd(w->kubelet->wakeups));
 }
 
@@ -45,6 +50,14 @@ void image_watch_start(struct image_watch *w)
     int fd = image_folder_fd(w->folder);
     if (fd >= 0 && wakeups_on_connection(w->kubelet->wakeups, fd, &w->task, &err))
         log_warn("kubelet", "new image archives are imported only at the next start: %s", err.message);
+    pool_schedule(w->kubelet->pool, &w->task, 0);
+}
+
+void image_watch_recheck(struct image_watch *w)
+{
+    if (!w)
+        return;
+    w->rechecks = true;
     pool_schedule(w->kubelet->pool, &w->task, 0);
 }
 

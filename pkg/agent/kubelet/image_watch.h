@@ -11,4 +11,7 @@ struct image_watch *image_watch_new(struct kubelet *k);
 void image_watch_start(struct image_watch *w);
 void image_watch_free(struct image_watch *w);
 
+/* After a restart of the runtime, which may have lost its images. Any thread; NULL is fine. */
+void image_watch_recheck(struct image_watch *w);
+
 #endif

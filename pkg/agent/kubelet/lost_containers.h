@@ -8,8 +8,8 @@
 
 #include "kubelet/kubelet_internal.h"
 
-/* Those under the shims of the node's own containerd, also sandboxes and what no pod's status names. Before
- * the first pod is synced. */
+/* Those under the shims of the node's own containerd, also sandboxes and what no pod's status names.
+ * Any thread. */
 void lost_containers_kill_all(const char *data_dir);
 
 /* An instance that only the pod's status names, if it has the pod's file for the termination message mounted.

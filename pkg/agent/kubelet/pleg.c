@@ -8,7 +8,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "kubelet/image_watch.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/lost_containers.h"
 #include "kubelet/metrics/metrics.h"
 #include "kubelet/pod_listing.h"
 #include "kubelet/pod_origin.h"
@@ -28,6 +30,7 @@ struct pleg {
     int64_t relist_us;       /* when to compare next */
     int64_t relisted_us;     /* when the last comparison began; 0: there was no pod */
     int64_t clock_offset_us; /* between the clocks */
+    bool was_disconnected;
 };
 
 /* ---- exit events ---- */
@@ -191,10 +194,21 @@ static void follow_clock(struct pleg *pleg)
     kubelet_unlock(k);
 }
 
+/* The runtime may have restarted without its database. */
+static void note_reconnection(struct pleg *pleg)
+{
+    pleg->was_disconnected = false;
+    if (pleg->k->own_containerd)
+        lost_containers_kill_all(pleg->k->data_dir);
+    image_watch_recheck(pleg->k->image_watch);
+}
+
 static bool on_event(void *arg, const char *id)
 {
     struct pleg *pleg = arg;
     follow_clock(pleg);
+    if (pleg->was_disconnected)
+        note_reconnection(pleg);
     if (id && !wake_for_exit(pleg->k, id)) {
         pleg->relist_us = MIN(pleg->relist_us, clock_mono_us() + RELIST_SOON_US);
     } else if (!id && clock_mono_us() >= pleg->relist_us) {
@@ -214,6 +228,7 @@ void *kubelet_pleg(void *arg)
         if (pleg.k->stopping)
             break;
         follow_clock(&pleg);
+        pleg.was_disconnected = rc != ERR_METHOD;
         if (rc == ERR_METHOD)
             relist(&pleg);
         else

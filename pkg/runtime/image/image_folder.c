@@ -26,7 +26,7 @@ struct image_folder {
     struct image_folder_options options;
     char *dir;
     int inotify, parent_watch; /* -1: none */
-    json_t *files;             /* name: {"stamp", "failures", "retry": when to try again} */
+    json_t *files;             /* name: {"stamp", "done", "failures", "retry": when to try again} */
     json_t *unannounced;       /* names of images, as members */
     int64_t due_us;
 };
@@ -72,6 +72,7 @@ static void import(struct pass *p, const char *name, const char *path, json_t *f
     int rc = archive_import_if_new(&p->target, path, &imported, &err);
     int64_t failures = json_int_or(0, file, "failures");
     json_object_del(file, "retry");
+    json_object_set_new(file, "done", json_boolean(!rc));
     if (imported)
         log_info("images", "imported %s", path);
     if (!rc && fnmatch(RESTORED, name, 0) != 0)
@@ -199,6 +200,19 @@ void image_folder_close(struct image_folder *f)
 int image_folder_fd(const struct image_folder *f)
 {
     return f->inotify;
+}
+
+void image_folder_recheck(struct image_folder *f)
+{
+    const char *name;
+    json_t *file;
+    json_object_foreach(f->files, name, file)
+    {
+        if (json_bool_at(file, "done")) {
+            json_set_int(file, "retry", 0);
+            due_at(f, 0);
+        }
+    }
 }
 
 /* Whether there were any. */

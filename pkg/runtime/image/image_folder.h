@@ -28,6 +28,9 @@ void image_folder_close(struct image_folder *folder); /* NULL is fine */
 /* Can be read when image_folder_sync is due. -1: the directory cannot be watched, and is polled. */
 int image_folder_fd(const struct image_folder *folder);
 
+/* The runtime may have lost its images: the next image_folder_sync looks at the imported archives again. */
+void image_folder_recheck(struct image_folder *folder);
+
 /* Returns when it is due again without that, as a time of clock_mono_us. An import ends when cancel_fd can be
  * read. */
 int64_t image_folder_sync(struct image_folder *folder, int cancel_fd);

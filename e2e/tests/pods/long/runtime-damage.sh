@@ -33,11 +33,12 @@ start third
 check_equal "$(runtime_shim third)" "$(runtime_shim second)"
 check_output_lacks FailedCreatePodSandBox k get events
 
+DATABASE=$DATA_DIR/containerd/root/io.containerd.metadata.v1.bolt/meta.db
 # lose_database [COMMAND...]: the command runs while katena and containerd are stopped.
 lose_database() {
     node_end TERM
     end_processes TERM "$(containerd_pid)"
-    rm "$DATA_DIR/containerd/root/io.containerd.metadata.v1.bolt/meta.db"
+    rm "$DATABASE"
     "$@"
     node_start
 }
@@ -54,11 +55,27 @@ wait_equal 90 "1 true" k get pod third -o 'jsonpath={..restartCount} {..ready}'
 for pid in $earlier; do ! pid_running "$pid" || violated "process $pid of a lost pod still runs"; done
 check_equal "$(addresses)" 2
 
-echo "a lost container is also killed if its shim is gone"
+echo "also while katena runs; a host port leads to the new container"
 k delete pod third
+k run web --image katena.local/busybox:1 --dry-run=client -o json -- sh -c 'trap exit TERM; httpd -p 80 -h /etc; sleep 86400 & wait' |
+    jq '.spec.containers[0].ports = [{containerPort: 80, hostPort: 8080}]' | k create -f -
+k wait --for condition=Ready pod/web --timeout 90s
+url=http://$(k get pod web -o 'jsonpath={.status.hostIP}'):8080/hostname
+wait_equal 60 web curl -sm 2 --noproxy '*' "$url"
+before=$(runtime_process first)
+shim=$(runtime_shim first)
+rm "$DATABASE"
+kill -KILL "$(containerd_pid)"
+runtime_check_replaced first "$before" 2
+! pid_running "$shim" || violated "the shim of lost pods still runs"
+wait_equal 90 "1 true" k get pod web -o 'jsonpath={..restartCount} {..ready}'
+wait_equal 60 web curl -sm 2 --noproxy '*' "$url"
+k delete pod web
+
+echo "a lost container is also killed if its shim is gone"
 before=$(runtime_process first)
 lose_database kill -KILL "$(runtime_shim first)"
-runtime_check_replaced first "$before" 2
+runtime_check_replaced first "$before" 3
 
 echo "a container is not killed because the status of another pod names it"
 # Without limits, its cgroup is directly below the one that all nodes share.
