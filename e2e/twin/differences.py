@@ -142,6 +142,8 @@ def status_is_updated_in_new_sandbox(c):
         if c.has_new_sandbox() and c.runs(name) and c.kubernetes.get(f"{name} state", "").startswith("terminated"):
             c.allow(f"{name} state", "running.*")
             c.allow(f"{name} details")
+            if c.kubernetes["Initialized"].startswith("False"):
+                c.allow("Initialized", "False .*")
             c.allow("pod", c.kubernetes["pod"].replace("Running", "Pending"))
 
 
