@@ -56,10 +56,11 @@ int pod_mounts_make_nested_points(const struct pod_mounts *mounts, struct err *e
     int rc = 0;
     for (size_t i = 0; !rc && i < mounts->count; i++) {
         const struct pod_mount *inner = &mounts->items[i], *outer = find_outer(mounts, inner);
-        const char *rest =
-            outer && outer->is_payload ? inner->container_path + strlen(outer->container_path) + 1 : "";
-        mem_auto char *path = payload_path_valid(rest) ? mem_printf("%s/%s", outer->host_path, rest) : NULL;
-        rc = path ? make_point(path, inner->host_path, err) : 0;
+        if (!outer || !outer->is_payload)
+            continue;
+        const char *rest = inner->container_path + strlen(outer->container_path) + 1;
+        mem_auto char *path = mem_printf("%s/%s", outer->host_path, rest);
+        rc = payload_path_valid(rest) ? make_point(path, inner->host_path, err) : 0;
     }
     return rc;
 }
