@@ -238,8 +238,8 @@ static int rt_exec_sync(struct cri_runtime *rt, const char *id, const char *cons
     request.n_cmd = command_length(command);
     request.cmd = (char **)(uintptr_t)command;
     request.timeout = timeout_s;
-    /* The runtime ends the command in time; the margin is for its answer. */
-    int64_t limit_ms = timeout_s > 0 ? timeout_s * 1000 + 5000 : 0;
+    /* The runtime ends the command in time; the margin is for a runtime that stalls. */
+    int64_t limit_ms = timeout_s > 0 ? timeout_s * 1000 + TIMEOUT_MS : 0;
     struct client *client = (struct client *)rt;
     client->command_us = clock_mono_us();
     client->commands++;
