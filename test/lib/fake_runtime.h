@@ -37,6 +37,7 @@ struct fake_container {
     struct fake_sandbox *sandbox;
     Cri__ContainerState state;
     int exit_code;
+    const char *start_error; /* NULL: none */
     int64_t started_ns, finished_ns;
     bool exit_announced;
     int stale_listings; /* so many show it as running after its exit */
@@ -337,6 +338,10 @@ static inline int fake_describe(struct fake_container *c, Cri__ContainerStatusRe
     status.started_at = c->started_ns;
     status.finished_at = c->finished_ns;
     status.exit_code = c->exit_code;
+    mem_auto char *reason = mem_strdup(c->start_error ? "StartError" : ""),
+                  *message = mem_strdup(c->start_error ?: "");
+    status.reason = reason;
+    status.message = message;
     status.annotations = c->config->annotations;
     status.n_annotations = c->config->n_annotations;
     *out = fake_copy(&response);

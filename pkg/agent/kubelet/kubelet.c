@@ -49,6 +49,7 @@
 #define SLOTS_PER_CPU 2
 #define SLOT_TIMEOUT_US INT64_C(1000000)
 #define SLOT_BUSY_TIMEOUT_US INT64_C(60000000)
+#define STARTS_PATIENCE_US INT64_C(5000000)
 
 char *kubelet_pod_dir(const struct kubelet_pod *pod)
 {
@@ -517,6 +518,9 @@ void kubelet_retire(struct kubelet *k)
     client_watch_stop(k->secret_watch);
     client_watch_stop(k->trust_bundle_watch);
     client_watch_stop(k->node_watch);
+    /* containerd fails a container whose start is cancelled. */
+    for (int64_t until_us = clock_mono_us() + STARTS_PATIENCE_US; k->starting && clock_mono_us() < until_us;)
+        poll(NULL, 0, 5);
     cri_abort(k->rt); /* a stop that waits for a grace period would hold us up */
     kubelet_lock(k);
     for (struct kubelet_pod *pod = k->pods; pod; pod = pod->next)

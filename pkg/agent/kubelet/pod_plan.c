@@ -31,7 +31,7 @@ bool pod_restarts(enum pod_restart restart, const struct pod_plan_container *con
         return true;
     if (container->kind == POD_CONTAINER_EPHEMERAL)
         return false;
-    if (container->changed && container->interrupted)
+    if (container->never_ran || (container->changed && container->interrupted))
         return true;
     if (container->own_restart)
         restart = container->restart;

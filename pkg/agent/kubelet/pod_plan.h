@@ -59,6 +59,7 @@ struct pod_plan_container {
     bool superseded;  /* it is from before a restart of all containers */
     bool killing;     /* is being stopped; its next instance waits for the end of that */
     bool interrupted; /* the kubelet has begun to stop it, perhaps before a crash */
+    bool never_ran;   /* a crash of the kubelet has cancelled its start */
     bool has_post_start, in_post_start, hook_failed;
     int64_t retry_us; /* the last attempt to start it failed: not before this time; 0: none */
 };

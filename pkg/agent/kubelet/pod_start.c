@@ -320,6 +320,12 @@ static int check_network(struct kubelet *k, struct err *err)
     return rc;
 }
 
+/* After the wait for a slot. */
+static int check_not_stopping(const struct kubelet *k, struct err *err)
+{
+    return k->stopping ? err_set(err, ERR_UNAVAILABLE, "katena is stopping") : 0;
+}
+
 /* The agents of other networks, which all pods may be waiting for, have the host's. They do not queue. */
 int pod_create_sandbox(struct kubelet_pod *pod, const json_t *object)
 {
@@ -335,7 +341,7 @@ int pod_create_sandbox(struct kubelet_pod *pod, const json_t *object)
     }
     k->starting++;
     struct slot slot = queues ? slots_take(k->sandbox_slots) : (struct slot){0};
-    int rc = create_sandbox(pod, object);
+    int rc = check_not_stopping(k, &err) ?: create_sandbox(pod, object);
     if (queues)
         slots_give_back(k->sandbox_slots, slot);
     k->starting--;
@@ -543,7 +549,8 @@ static int create(struct kubelet_container *c, const json_t *object, const json_
         *reason = "CreateContainerError";
         k->starting++;
         struct slot slot = slots_take(k->container_slots);
-        rc = k->rt->ops->create_container(k->rt, pod->sandbox_id, config, sandbox, id, err);
+        rc = check_not_stopping(k, err)
+                 ?: k->rt->ops->create_container(k->rt, pod->sandbox_id, config, sandbox, id, err);
         slots_give_back(k->container_slots, slot);
         k->starting--;
         cri_free(config);
@@ -643,7 +650,7 @@ static void start_instance(struct kubelet_container *c, const json_t *object)
     hibernate_order_restore(c);
     pod->kubelet->starting++;
     struct slot slot = slots_take(pod->kubelet->container_slots);
-    int rc = fence_admit_container(pod, object, &err) ?: migrator_start_container(c, &err);
+    int rc = check_not_stopping(pod->kubelet, &err) ?: fence_admit_container(pod, object, &err) ?: migrator_start_container(c, &err);
     slots_give_back(pod->kubelet->container_slots, slot);
     pod->kubelet->starting--;
     if (!rc)

@@ -183,6 +183,15 @@ bool pod_container_changed(const struct kubelet_container *c, const json_t *obje
     return c->now.outgrown || strcmp(hash, c->now.hash) != 0;
 }
 
+/* containerd creates a task and then starts it. Only in the second step may the process have begun to run. */
+static bool has_never_run(const struct kubelet_instance *instance)
+{
+    return instance->state == POD_STATE_EXITED && instance->reason &&
+           !strcmp(instance->reason, "StartError") && instance->message &&
+           strstr(instance->message, "context canceled") &&
+           !strstr(instance->message, "failed to start containerd task");
+}
+
 /* What decides whether it starts again once it has exited. */
 static struct pod_plan_container view_exit(const struct kubelet_container *c, const json_t *object)
 {
@@ -190,6 +199,7 @@ static struct pod_plan_container view_exit(const struct kubelet_container *c, co
                                       .state = c->now.state,
                                       .exit_code = c->now.exit_code,
                                       .changed = pod_container_changed(c, object),
+                                      .never_ran = has_never_run(&c->now),
                                       .superseded = container_is_superseded(c),
                                       .interrupted = c->now.interrupted || migrator_start_owed(c)};
     if (!c->now.slept) /* after a sleep the pod's policy applies, which is Always */

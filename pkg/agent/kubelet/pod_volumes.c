@@ -57,7 +57,7 @@ bool turn_prepare_volumes(struct turn *turn)
     struct kubelet *k = pod->kubelet;
     struct err err;
     const char *failed = "";
-    bool waiting = false;
+    bool waiting = false, is_usable = false;
     char *dir mem_auto = kubelet_pod_dir(pod);
     json_auto_t *granted = pod_resize_granted(pod, turn->object);
     struct fields_context fields = pod_fields(pod, granted);
@@ -74,6 +74,7 @@ bool turn_prepare_volumes(struct turn *turn)
                                      .now_us = clock_wall_us(),
                                      .due_us = &pod->volumes_due_us,
                                      .waiting = &waiting,
+                                     .is_usable = &is_usable,
                                      .events = k->events};
     if (uses_configs(turn->object))
         kubelet_watch_configs(k);
@@ -84,6 +85,8 @@ bool turn_prepare_volumes(struct turn *turn)
         pod->volume_failures = 0;
         return true;
     }
+    if (is_usable && pod->sandbox == POD_SANDBOX_READY) /* as when its Secret has been deleted since */
+        pod->volumes_ready = !json_array_size(context.follow);
     if (migrator_volumes_expected(pod)) {
         turn_wake(turn, clock_wall_us() + SECOND / 4);
         return false;

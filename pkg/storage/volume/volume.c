@@ -398,22 +398,33 @@ void volume_put_metrics(struct buf *out)
     metric_put_recorded(out, &durations);
 }
 
+static bool has_earlier_files(const char *pod_dir, const json_t *volume)
+{
+    mem_auto char *path = has_payload(kind_of(volume)) ? volume_path(pod_dir, kind_of(volume), volume) : NULL;
+    return path && payload_is_intact(path);
+}
+
 int volume_setup_all(const struct volume_context *context, const char **failed, struct err *err)
 {
     size_t i, used = 0;
     json_t *volume;
     int rc = 0;
+    bool is_usable = true;
     *context->due_us = 0;
     json_array_foreach(json_at(context->fields->pod, "spec", "volumes"), i, volume)
     {
         struct err own;
         /* The others go on: a token must not run out because a driver is away. */
         int code = setup_timed(context, volume, &used, &own);
-        if (!code || rc || !is_needed(context->fields->pod, volume))
+        if (!code || !is_needed(context->fields->pod, volume))
             continue;
-        *failed = json_str_or_empty(volume, "name");
-        rc = err_set(err, code, "%s", own.message);
+        is_usable &= has_earlier_files(context->pod_dir, volume);
+        if (!rc)
+            *failed = json_str_or_empty(volume, "name");
+        rc = rc ?: err_set(err, code, "%s", own.message);
     }
+    if (context->is_usable)
+        *context->is_usable = is_usable;
     return rc;
 }
 

@@ -29,8 +29,9 @@ struct volume_context {
     int cancel_fd;             /* ends programs that take long, see base/subprocess.h */
     int64_t now_us;            /* wall clock */
     int64_t *due_us;           /* out: when to come again, as for a token; 0: never */
-    bool *waiting; /* out: set when a volume fails because it is not attached yet, or a signer has not
-                      answered yet */
+    bool *waiting;   /* out: set when a volume fails because it is not attached yet, or a signer has not
+                        answered yet */
+    bool *is_usable; /* out, may be NULL: whatever has failed still has its earlier files */
     struct event_recorder *events; /* may be NULL */
 };
 

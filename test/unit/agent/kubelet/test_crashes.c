@@ -400,6 +400,55 @@ static void test_a_container_that_was_stopped_has_not_succeeded(void **state)
     live(fail_post_start, -1);
 }
 
+static const char *start_error;
+
+static void fail_start(void)
+{
+    fake.containers[0].start_error = start_error;
+    fake_exit(&fake.containers[0], 128);
+}
+
+static void cancel_start(void)
+{
+    create_pod("'restartPolicy':'Never','containers':[{" HANGING_APP "}]");
+    json_decref(await(is_ready));
+    restart_after(fail_start);
+    bool may_have_run = strstr(start_error, "failed to start");
+    expect_end(may_have_run ? "Failed" : "Succeeded", !may_have_run);
+}
+
+static void test_a_cancelled_start_is_repeated_if_nothing_has_run(void **state)
+{
+    (void)state;
+    start_error = "failed to create containerd task: failed to create shim task: context canceled";
+    live(cancel_start, -1);
+    start_error = "failed to start containerd task \"container1\": context canceled";
+    live(cancel_start, -1);
+}
+
+static void delete_config_and_exit(void)
+{
+    assert_int_equal(client_delete(&api->base, &kube_configmaps, "default", "m", NULL, NULL), 0);
+    fake_exit(&fake.containers[0], 1);
+}
+
+static void lose_config(void)
+{
+    json_auto_t *config = jq("{'metadata':{'name':'m','namespace':'default'},'data':{'a':'1'}}");
+    assert_int_equal(client_create(&api->base, &kube_configmaps, "default", config, NULL, NULL), 0);
+    create_pod("'containers':[{" SERVER_APP ",'volumeMounts':[{'name':'m','mountPath':'/"
+               "m'}]}],'volumes':[{'name':'m','configMap':{'name':'m'}}]");
+    json_decref(await(is_ready));
+    restart_after(delete_config_and_exit);
+    json_decref(await(is_ready_again));
+}
+
+static void test_a_container_restarts_with_the_files_of_a_deleted_config_map(void **state)
+{
+    (void)state;
+    live(lose_config, -1);
+}
+
 static void lose_job(void)
 {
     create_pod("'restartPolicy':'Never','containers':[{" SERVER_APP "}]");
@@ -718,6 +767,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_init_containers_run_once_after_a_reboot),
     cmocka_unit_test(test_a_pod_terminates_in_order),
     cmocka_unit_test(test_a_container_that_was_stopped_has_not_succeeded),
+    cmocka_unit_test(test_a_cancelled_start_is_repeated_if_nothing_has_run),
+    cmocka_unit_test(test_a_container_restarts_with_the_files_of_a_deleted_config_map),
     cmocka_unit_test(test_the_status_tells_what_the_runtime_has_lost),
     cmocka_unit_test(test_a_listing_that_lags_behind_an_exit_is_repeated),
     cmocka_unit_test(test_a_second_sandbox_is_stopped),
