@@ -32,10 +32,24 @@ static size_t file_bytes(const struct payload *payload, const char *path, size_t
     return bytes + (payload->in_memory ? (PAGE_BYTES - len % PAGE_BYTES) % PAGE_BYTES : 0);
 }
 
-int payload_add(struct payload *payload, const char *path, const void *data, size_t len, unsigned mode,
+/* Without empty elements and dots, so that its first element is the name of a link. The caller's. */
+static char *clean_path(const char *path)
+{
+    mem_auto char *text = mem_strdup(path);
+    struct buf clean = BUF_INIT;
+    for (char *rest = text, *element; (element = strsep(&rest, "/"));)
+        if (*element && strcmp(element, ".") != 0)
+            buf_printf(&clean, "%s%s", clean.len ? "/" : "", element);
+    return clean.len ? buf_steal(&clean) : mem_strdup("");
+}
+
+int payload_add(struct payload *payload, const char *given, const void *data, size_t len, unsigned mode,
                 int64_t user, struct err *err)
 {
+    mem_auto char *path = clean_path(given);
     size_t bytes = file_bytes(payload, path, len);
+    if (!payload_path_valid(path))
+        return err_set(err, ERR_INVALID, "invalid path \"%s\"", given);
     if (payload->bytes + bytes > PAYLOAD_BYTES_MAX)
         return err_set(
             err, ERR_TOO_LARGE,

@@ -30,10 +30,10 @@ struct payload {
     size_t held;    /* its own part of that */
 };
 
-/* Takes a copy of data. ERR_TOO_LARGE: bytes would pass PAYLOAD_BYTES_MAX. Only one large payload is in
- * memory at a time, so this may wait until another thread has freed its own; a thread has one payload at
- * most. */
-int payload_add(struct payload *payload, const char *path, const void *data, size_t len, unsigned mode,
+/* Takes a copy of data. The given path is cleaned; ERR_INVALID: it then leaves the volume. ERR_TOO_LARGE:
+ * bytes would pass PAYLOAD_BYTES_MAX. Only one large payload is in memory at a time, so this may wait until
+ * another thread has freed its own; a thread has one payload at most. */
+int payload_add(struct payload *payload, const char *given, const void *data, size_t len, unsigned mode,
                 int64_t user, struct err *err);
 void payload_free(struct payload *payload);
 
