@@ -136,14 +136,14 @@ def status_is_updated_during_post_start(c):
 @deliberate
 def status_is_updated_in_new_sandbox(c):
     """An init container that runs again may still be shown with its end in the previous sandbox, and its pod without an address."""
+    if c.has_new_sandbox() and c.kubernetes.get("Initialized", "").startswith("False"):
+        c.allow("Initialized", "False .*")
     if c.has_new_sandbox() and c.kubernetes.get("running"):
         c.allow("details", re.escape(c.kubernetes.get("details", "")) + " podIPs")
     for name in c.containers():
         if c.has_new_sandbox() and c.runs(name) and c.kubernetes.get(f"{name} state", "").startswith("terminated"):
             c.allow(f"{name} state", "running.*")
             c.allow(f"{name} details")
-            if c.kubernetes["Initialized"].startswith("False"):
-                c.allow("Initialized", "False .*")
             c.allow("pod", c.kubernetes["pod"].replace("Running", "Pending"))
 
 

@@ -21,6 +21,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif hook:
             with (play.directory / "log").open("a") as log:
                 log.write(f"{hook[0]} {hook[1]}\n")
+        if hook:
+            (play.directory / "agent").write_text(self.headers["User-Agent"])
         self.send_response(int(hook[2]) if hook else 200 if play.has(file) else 500)
         self.send_header("Content-Length", "0")
         self.end_headers()

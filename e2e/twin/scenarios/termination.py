@@ -178,3 +178,11 @@ def deleted_during_post_start(t):
     t.delete()
     t.see("deleted", slow=5)
     t.disturb()
+
+
+@scenario()
+def hook_names_its_sender(t):
+    t.pod(container("app", lifecycle=http_hook("app", "postStart")))
+    t.see("created")
+    t.disturb()
+    t.note("User-Agent", (t.directory / "agent").read_text())

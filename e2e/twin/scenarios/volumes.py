@@ -232,3 +232,22 @@ def damaged_volumes_are_rebuilt(t):
     t.see("damaged", slow=10)
     t.exit("app", 1)
     t.see("restarted")
+
+
+@scenario()
+def paths_of_items_are_cleaned(t):
+    items = [{"key": "a", "path": path} for path in ("./one", "./d/two", "three/", "d//./four")]
+    t.create("ConfigMap", "m", data={"a": "1"})
+    t.pod(container("app", mounts={"/m": "m", "/one": {"name": "m", "subPath": "one"}}), volumes={"m": {"configMap": {"name": "m", "items": items}}})
+    t.see("created")
+    t.disturb()
+    t.note("files", t.output("app", "grep . /one /m/one /m/three /m/d/*"))
+
+
+@scenario(sources="system_node_critical")
+def critical_pod_may_exceed_limit(t):
+    t.pod(container("app", mounts={"/e": "e"}), volumes={"e": {"emptyDir": {"sizeLimit": "4Mi"}}}, priorityClassName="system-node-critical")
+    t.see("created")
+    t.disturb()
+    t.tell("app", WRITE_8_MB + "/e/file")
+    t.see("it writes too much", slow=25)

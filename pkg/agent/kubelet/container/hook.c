@@ -38,7 +38,7 @@ static int run_http(const struct kubelet_container *c, const json_t *spec, const
     if (!ip && !*json_str_or_empty(action, "host"))
         return err_set(err, ERR_INTERNAL, "the pod has no address");
     https_answer_auto struct https_answer answer = {0};
-    const struct probe_limit limit = {limit_s > 0 ? limit_s : 30, &c->cancelled};
+    const struct probe_limit limit = {limit_s > 0 ? limit_s : 30, &c->cancelled, true};
     if (!http_get(action, spec, ip, limit, &answer, err) || c->cancelled)
         return 0;
     return err->code = ERR_INTERNAL;

@@ -84,17 +84,18 @@ static bool leads_on(const struct https_answer *answer, const char *host)
 }
 
 /* One request, on a connection of its own; its time is what is left of that for all. */
-static int ask(const char *url, char **headers, int64_t until_us, const atomic_bool *cancelled,
+static int ask(const char *url, char **headers, int64_t until_us, struct probe_limit limit,
                struct https_answer *answer, struct err *err)
 {
     static const struct https_options options = {.trust = HTTPS_TRUST_ANYBODY, .plain_too = true};
     int64_t left_ms = (until_us - clock_mono_us()) / 1000;
     struct https_request request = {.url = url,
                                     .headers = (const char *const *)headers,
-                                    .agent = "kube-probe/" KUBERNETES_RELEASE,
+                                    .agent = limit.is_hook ? "kube-lifecycle/" KUBERNETES_RELEASE
+                                                           : "kube-probe/" KUBERNETES_RELEASE,
                                     .timeout_ms = left_ms > 0 ? left_ms : 1,
                                     .answer_max = HTTP_BODY_MAX,
-                                    .give_up = cancelled};
+                                    .give_up = limit.cancelled};
     struct https_client *client;
     struct err why;
     int rc = https_open(&client, &options, &why);
@@ -131,7 +132,7 @@ int http_get(const json_t *action, const json_t *spec, const char *host, struct 
     char *url = buf_steal(&text);
     mem_auto char *first = https_url_host(url);
     mem_auto char **headers = make_headers(action);
-    for (int redirects = 0; !(rc = ask(url, headers, until_us, limit.cancelled, answer, err)); redirects++) {
+    for (int redirects = 0; !(rc = ask(url, headers, until_us, limit, answer, err)); redirects++) {
         if (!leads_on(answer, first ? first : host))
             break;
         free(url);

@@ -13,6 +13,7 @@
 struct probe_limit {
     int64_t timeout_s;
     const atomic_bool *cancelled; /* takes effect within a second; may be NULL */
+    bool is_hook;                 /* for the User-Agent */
 };
 
 /* action is an HTTPGetAction of the container spec; host stands in where it names none. Redirects are

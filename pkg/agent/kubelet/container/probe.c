@@ -166,7 +166,7 @@ static enum verdict probe_once(struct kubelet_probe *probe, const json_t *spec, 
     int64_t timeout_s = json_int_or(1, definition, "timeoutSeconds");
     const json_t *exec = json_object_get(definition, "exec"), *http = json_object_get(definition, "httpGet"),
                  *grpc = json_object_get(definition, "grpc"), *tcp = json_object_get(definition, "tcpSocket");
-    const struct probe_limit limit = {MAX(timeout_s, 1), &probe->container->cancelled};
+    const struct probe_limit limit = {MAX(timeout_s, 1), &probe->container->cancelled, false};
     if (exec)
         return probe_exec(probe->container->pod->kubelet, exec, spec, id, limit.timeout_s, err);
     if (http)

@@ -37,6 +37,8 @@ bool disk_usage_is_limited(const json_t *pod)
 {
     size_t i;
     json_t *volume;
+    if (json_int_or(0, pod, "spec", "priority") >= CRITICAL_PRIORITY)
+        return false;
     json_array_foreach(json_at(pod, "spec", "volumes"), i, volume)
     {
         if (limit_of_volume(volume) > 0)

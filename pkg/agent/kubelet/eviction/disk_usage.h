@@ -19,7 +19,7 @@ int disk_usage_measure(struct kubelet *k, bool limited, struct disk_usage **out,
 void disk_usage_free(struct disk_usage *usages, size_t count);
 
 /* Whether a pod has a limit of what it may take: of a container's ephemeral-storage, or an emptyDir's
- * sizeLimit. */
+ * sizeLimit. Those of a critical pod are not enforced. */
 bool disk_usage_is_limited(const json_t *pod);
 
 /* Which of its limits a pod exceeds, in Kubernetes' words, the caller's; NULL: none. */

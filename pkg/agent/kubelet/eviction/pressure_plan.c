@@ -9,7 +9,6 @@
 
 #include <string.h>
 
-#define CRITICAL_PRIORITY 2000000000
 #define ALL_MILLI 100000
 
 static bool parse_value(struct pressure_threshold *out, char *text)

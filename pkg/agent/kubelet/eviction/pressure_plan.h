@@ -11,6 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define CRITICAL_PRIORITY 2000000000 /* of the two system- priority classes, whose pods are never evicted */
+
 enum pressure_kind { PRESSURE_MEMORY, PRESSURE_PIDS, PRESSURE_KINDS };
 /* The signals of disks follow those. Each is about bytes, and the next about inodes. */
 enum {

@@ -99,7 +99,7 @@ static void expect_of(struct server s, int64_t timeout_s, bool cancels, const ch
     assert_int_equal(pthread_create(&s.thread, NULL, serve, &s), 0);
     json_auto_t *action = json_pack("{s:i, s:s}", "port", ntohs(address.sin_port), "service", "web");
     int rc = grpc_health(action, NULL, "127.0.0.1",
-                         (struct probe_limit){timeout_s, cancels ? &s.asked : NULL}, &err);
+                         (struct probe_limit){timeout_s, cancels ? &s.asked : NULL, false}, &err);
     shutdown(s.fd, SHUT_RDWR);
     pthread_join(s.thread, NULL);
     close(s.fd);
