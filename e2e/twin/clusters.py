@@ -95,7 +95,7 @@ class Agent(Server):
         self.control_plane.power_on()
         self.start_server()
         self.log_in(self.control_plane)
-        self.token = self.control_plane.run("$KATENA token create --agent --node-label katena.io/allow-static-pods=true | tail -1").split()[-1]
+        self.token = self.control_plane.run(f"$KATENA token create --agent --data-dir {DATA} --node-label katena.io/allow-static-pods=true 2>/dev/null").split()[-1]
         self.node.power_on()
         self.start_node()
 
