@@ -53,11 +53,11 @@ for path in "$PATH" "$(runtime_path):$PATH"; do
     k delete pod limited --timeout 120s
     wait_equal 30 "" inside find /sys/fs/cgroup /run/systemd -name 'katena-pod*'
 
-    echo "a pod without limits of its own is in katena.slice"
+    echo "a pod without limits is in katena.slice"
     end_processes TERM "$(pgrep -P "$(node_pid)")"
     sed -i s/=77/=-1/ "$E2E_DIR/config.yaml"
     KATENA=$TEST_DIR/katena node_start
-    runtime_pod plain | k create -f -
+    runtime_pod plain | sed '/resources:/d' | k create -f -
     runtime_await_pods
     check_contains "$(<"/proc/$(runtime_process plain)/cgroup")" /katena.slice/cri-containerd-
     runtime_check_pod plain
