@@ -33,7 +33,7 @@ kernel_limits() {
         '["16Mi","16Mi"] 16384'
     check_equal "$(vm cat /notes/limited | xargs)" "$((64 << 20)) 50000 100000 $((4 << 20)) pages: yes no /ext4: yes no /xfs: yes no"
     check_equal "$(vm cat /notes/greedy)" 0
-    check_equal "$(vm 'cd /sys/fs/cgroup/katena/pod*; cat memory.max cpu.max hugetlb.2MB.max /notes/shared' | xargs)" \
+    check_equal "$(vm "cd /sys/fs/cgroup/katena/pod$(kernel_pod shared .metadata.uid); cat memory.max cpu.max hugetlb.2MB.max /notes/shared" | xargs)" \
         "$((32 << 20)) 25000 100000 $((2 << 20)) $((2 << 20))"
     vm katena kubectl wait --for "jsonpath='{.status.containerStatuses[1].state.terminated}'" --timeout 10m pod/kernel
     check_equal "$(kernel_pod kernel '.status.containerStatuses[1].state.terminated | "\(.reason) \(.exitCode)"')" "OOMKilled 137"
