@@ -39,7 +39,12 @@ static int call(struct cri_runtime *rt, const char *method, const ProtobufCMessa
                 struct err *err)
 {
     int64_t began_us = clock_mono_us();
+    struct err own;
+    err = err ?: &own;
     int rc = grpc_call(channel_of(rt), method, request, type, timeout_ms, out, err);
+    /* While it starts, containerd 1.6 answers this without a code. */
+    if (rc && !strcmp(err->message, "server is not initialized yet"))
+        rc = err->code = ERR_UNAVAILABLE;
     cri_metrics_record(method, began_us, rc);
     return rc;
 }
