@@ -126,7 +126,9 @@ static void test_memory_moves_the_processes_there_and_back(void **state)
                   *copy = criu_shared_memory(shed.dir.path, "shed");
     write_text(shm, "segment", "shared");
     pod_on(&barn)->containers[2]->restarts = 3;
+    pod_lock(pod_on(&barn));
     pod_on(&barn)->containers[2]->ready = true;
+    pod_unlock(pod_on(&barn));
     barn.connections = 2;
     migrate("Memory");
     run_until(&shed, MOVE_RESTORED);
@@ -137,7 +139,9 @@ static void test_memory_moves_the_processes_there_and_back(void **state)
     assert_string_equal(read_text(copy, "segment"), "shared");
     assert_null(run_on(&shed, "init"));
     assert_int_equal(pod_on(&shed)->containers[2]->restarts, 3);
+    pod_lock(pod_on(&shed));
     assert_true(pod_on(&shed)->containers[2]->ready);
+    pod_unlock(pod_on(&shed));
     assert_true(world.runs[2].killed);
     assert_int_equal(move_count("closedConnections"), 2);
 
@@ -663,9 +667,13 @@ static void test_a_node_acts_only_on_a_move_that_names_it(void **state)
     assert_int_equal(offer(&shed, "", move_name, 1), ERR_BAD_REQUEST);
     assert_int_equal(offer(&shed, "other", move_name, 1), ERR_UNAVAILABLE);
     assert_int_equal(offer(&shed, uid, "missing", 1), ERR_UNAVAILABLE);
+    kubelet_lock(shed.kubelet);
     shed.kubelet->synced = false;
+    kubelet_unlock(shed.kubelet);
     assert_int_equal(offer(&shed, uid, move_name, 1), ERR_UNAVAILABLE);
+    kubelet_lock(shed.kubelet);
     shed.kubelet->synced = true;
+    kubelet_unlock(shed.kubelet);
     shed.kubelet->stopping = true;
     assert_int_equal(offer(&shed, uid, move_name, 1), ERR_UNAVAILABLE);
     shed.kubelet->stopping = false;
