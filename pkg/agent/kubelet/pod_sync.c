@@ -38,14 +38,6 @@
 /* So long a failed pull is shown as ErrImagePull before it becomes ImagePullBackOff. */
 #define PULL_ERROR_SHOWN_US (2 * SECOND)
 
-/* For what answers 0, or when to try again. */
-static bool is_done(struct turn *turn, int64_t again_us)
-{
-    if (again_us)
-        turn_wake(turn, again_us);
-    return !again_us;
-}
-
 const char *pod_container_list(enum pod_container_kind kind)
 {
     return kind == POD_CONTAINER_APP         ? "containers"
@@ -172,176 +164,6 @@ static void observe(struct turn *turn)
     read_constants(turn);
 }
 
-bool pod_container_changed(const struct kubelet_container *c, const json_t *object)
-{
-    char hash[17];
-    if (migrator_start_owed(c))
-        return true;
-    if (c->kind == POD_CONTAINER_INIT || c->kind == POD_CONTAINER_EPHEMERAL || !c->now.hash)
-        return false;
-    pod_config_hash(hash, pod_container_spec(object, c));
-    return c->now.outgrown || strcmp(hash, c->now.hash) != 0;
-}
-
-/* containerd creates a task and then starts it. Only in the second step may the process have begun to run. */
-static bool has_never_run(const struct kubelet_instance *instance)
-{
-    return instance->state == POD_STATE_EXITED && instance->reason &&
-           !strcmp(instance->reason, "StartError") && instance->message &&
-           strstr(instance->message, "context canceled") &&
-           !strstr(instance->message, "failed to start containerd task");
-}
-
-/* What decides whether it starts again once it has exited. */
-static struct pod_plan_container view_exit(const struct kubelet_container *c, const json_t *object)
-{
-    struct pod_plan_container view = {.kind = c->kind,
-                                      .state = c->now.state,
-                                      .exit_code = c->now.exit_code,
-                                      .changed = pod_container_changed(c, object),
-                                      .never_ran = has_never_run(&c->now),
-                                      .superseded = container_is_superseded(c),
-                                      .interrupted = c->now.interrupted || migrator_start_owed(c)};
-    if (!c->now.slept) /* after a sleep the pod's policy applies, which is Always */
-        restart_policy_own(&view, pod_container_spec(object, c));
-    return view;
-}
-
-bool pod_container_restarts(const struct kubelet_container *c, const json_t *object)
-{
-    struct pod_plan_container view = view_exit(c, object);
-    return pod_restarts(restart_policy_of(object), &view);
-}
-
-/* The count follows from the runtime's records, so a new kubelet continues a restart. Containers that the
- * restart itself stops have the earlier count, and so cause no further one. */
-static void count_restarts(struct kubelet_pod *pod, const json_t *object)
-{
-    for (size_t i = 0; i < pod->container_count; i++) {
-        const struct kubelet_container *c = pod->containers[i];
-        bool triggers = c->now.state == POD_STATE_EXITED && !c->now.slept && !migrator_start_owed(c) &&
-                        restart_policy_restarts_all(pod_container_spec(object, c), c->now.exit_code);
-        if (c->now.pod_restarts + triggers > pod->restarts)
-            pod->restarts = c->now.pod_restarts + triggers;
-    }
-}
-
-static void view_container(struct pod_plan_container *out, struct kubelet_container *c, const json_t *object)
-{
-    *out = view_exit(c, object);
-    out->started_us = c->now.started_us;
-    out->finished_us = c->now.finished_us;
-    out->crashes = c->crashes;
-    out->former = c->now.former;
-    out->has_post_start = json_at(pod_container_spec(object, c), "lifecycle", "postStart") != NULL;
-    out->in_post_start = c->in_post_start;
-    out->hook_failed = c->hook_failed;
-    out->retry_us = pod_image_may_have_come(c) ? 0 : c->retry_us;
-    pod_lock(c->pod);
-    out->started = c->started;
-    out->unhealthy = c->unhealthy;
-    out->killing = c->killing;
-    pod_unlock(c->pod);
-}
-
-static void end_pod(struct turn *turn, const char *type, struct pod_end end)
-{
-    struct kubelet_pod *pod = turn->pod;
-    pod_record_end(pod, end);
-    event_record(pod->kubelet->events, turn->object, type, end.reason, "%s", end.message);
-}
-
-/* What disk_pressure.c or memory_pressure.c wants of the pod; returns whether nothing is to stay of it once
- * it has ended. */
-static bool take_orders(struct turn *turn)
-{
-    struct kubelet_pod *pod = turn->pod;
-    pod_lock(pod);
-    char *eviction mem_auto = pod->eviction;
-    pod->eviction = NULL;
-    bool evicted = eviction && !pod->ended && !turn_deleting(turn);
-    pod->clear = pod->clear || evicted;
-    enum eviction_cause cause = pod->eviction_cause;
-    bool clear = pod->clear;
-    pod_unlock(pod);
-    if (evicted) {
-        pod->evicted_grace_s = cause == EVICTION_SOFT ? pod->kubelet->settings.soft_pod_grace_s : 0;
-        end_pod(turn, EVENT_WARNING,
-                (struct pod_end){POD_REASON_EVICTED, eviction, cause != EVICTION_OVER_LIMIT});
-    }
-    return clear;
-}
-
-/* Whether the pod has to halt with its host. One that runs to an end fails by that, whatever it exits with.
- */
-static bool take_halt(struct turn *turn)
-{
-    struct kubelet_pod *pod = turn->pod;
-    if (!shutdown_deadline_us(pod->kubelet, turn->object))
-        return false;
-    if (!pod->ended && !turn_deleting(turn) && pod_any_running(pod) &&
-        restart_policy_of(turn->object) != POD_RESTART_ALWAYS)
-        end_pod(turn, EVENT_WARNING,
-                (struct pod_end){"Terminated", "Pod was terminated in response to imminent node shutdown.",
-                                 true});
-    pod_lock(pod);
-    for (size_t i = 0; i < pod->container_count; i++)
-        pod->containers[i]->ready = false;
-    pod_unlock(pod);
-    return true;
-}
-
-/* Until the API shows the end of a pod, only that record keeps the next kubelet from running it again. */
-static bool needs_end_record(const struct turn *turn)
-{
-    return turn->pod->end_reason && !turn_deleting(turn) && !kube_pod_terminal(turn->object);
-}
-
-static bool is_removed(const struct turn *turn)
-{
-    mem_auto char *dir = turn->pod->removed ? kubelet_pod_dir(turn->pod) : NULL;
-    return dir && (needs_end_record(turn) || access(dir, F_OK));
-}
-
-static void decide(struct turn *turn, struct pod_plan *plan)
-{
-    struct kubelet_pod *pod = turn->pod;
-    struct pod_plan_container *containers mem_auto =
-        mem_calloc(pod->container_count ? pod->container_count : 1, sizeof(*containers));
-    count_restarts(pod, turn->object);
-    for (size_t i = 0; i < pod->container_count; i++)
-        view_container(&containers[i], pod->containers[i], turn->object);
-    int64_t deadline_s = json_int_or(0, turn->object, "spec", "activeDeadlineSeconds");
-    bool clear = take_orders(turn);
-    bool halting = take_halt(turn);
-    halting |= fence_holds(turn);
-    struct pod_plan_view view = {.restart = restart_policy_of(turn->object),
-                                 .deleting = turn_deleting(turn),
-                                 .ended = pod->ended,
-                                 .clear = clear,
-                                 .halting = halting,
-                                 .deadline_us = deadline_s > 0 ? pod->start_us + deadline_s * SECOND : 0,
-                                 .sandbox = pod->sandbox,
-                                 .has_surplus_sandbox = pod->surplus_sandbox != NULL,
-                                 .sandbox_retry_us = pod->sandbox_retry_us,
-                                 .removed = is_removed(turn),
-                                 .containers = containers,
-                                 .container_count = pod->container_count,
-                                 .now_us = clock_wall_us()};
-    hibernate_view(turn, &view);
-    pod_plan(plan, &view);
-    pod_order_kills(pod, plan->stop_from);
-    pod->initialized = plan->initialized || (plan->over && pod->initialized);
-    if (plan->deadline_exceeded && !pod->end_reason)
-        end_pod(turn, EVENT_NORMAL,
-                (struct pod_end){"DeadlineExceeded",
-                                 "Pod was active on the node longer than the specified deadline", false});
-    if (plan->over && !view.deleting)
-        pod->ended = true;
-    if (plan->wake_us != INT64_MAX)
-        turn_wake(turn, plan->wake_us);
-}
-
 /* Shows waiting containers as Kubernetes does: a failed pull turns into a back-off, a crash loop is told. */
 static void report_waiting(struct turn *turn, const struct pod_plan *plan)
 {
@@ -369,176 +191,6 @@ static void report_waiting(struct turn *turn, const struct pod_plan *plan)
                             "Back-off restarting failed container %s in pod %s_%s(%s)", c->name, pod->name,
                             pod->namespace, pod->uid);
         }
-    }
-}
-
-/* A deletion or an eviction leaves at least a second for the preStop hook. */
-static int64_t kill_grace(const struct turn *turn)
-{
-    if (turn->gone)
-        return 1;
-    int64_t grace = json_int_or(30, turn->object, "spec", "terminationGracePeriodSeconds");
-    if (turn->pod->evicted)
-        grace = grace < turn->pod->evicted_grace_s ? grace : turn->pod->evicted_grace_s;
-    else
-        grace = json_int_or(grace, turn->object, "metadata", "deletionGracePeriodSeconds");
-    if (!grace && (turn->pod->evicted || turn_deleting(turn)))
-        grace = 1;
-    int64_t halt_us = shutdown_deadline_us(turn->pod->kubelet, turn->object);
-    int64_t left = (halt_us - clock_mono_us()) / SECOND;
-    return halt_us && left < grace ? left : grace;
-}
-
-/* Only where it decides about a restart, since the record costs a sync of the disk. */
-static void record_interruption(const struct turn *turn, struct kubelet_container *c,
-                                enum pod_kill_reason reason)
-{
-    struct pod_plan_container view = {.kind = c->kind};
-    restart_policy_own(&view, pod_container_spec(turn->object, c));
-    enum pod_restart restart = view.own_restart ? view.restart : restart_policy_of(turn->object);
-    if ((restart == POD_RESTART_ON_FAILURE || reason == POD_KILL_CHANGED) && !turn->pod->ended && !turn->gone)
-        pod_record_interruption(c);
-}
-
-static void kill_container(struct turn *turn, const struct pod_action *action)
-{
-    struct kubelet_container *c = turn->pod->containers[action->index];
-    int64_t grace = kill_grace(turn);
-    char message[320];
-    const char *init = c->kind == POD_CONTAINER_INIT ? "Init container" : "Container";
-    if (action->reason == POD_KILL_UNHEALTHY) {
-        pod_lock(c->pod);
-        enum probe_kind kind = c->started ? PROBE_LIVENESS : PROBE_STARTUP;
-        pod_unlock(c->pod);
-        const json_t *spec = pod_container_spec(turn->object, c);
-        grace = json_int_or(grace, spec, kind == PROBE_LIVENESS ? "livenessProbe" : "startupProbe",
-                            "terminationGracePeriodSeconds");
-        snprintf(message, sizeof(message), "%s %s failed %s probe, will be restarted", init, c->name,
-                 kind == PROBE_LIVENESS ? "liveness" : "startup");
-    } else if (action->reason == POD_KILL_HOOK_FAILED) {
-        snprintf(message, sizeof(message), "FailedPostStartHook");
-    } else if (action->reason == POD_KILL_CHANGED && c->now.outgrown) {
-        snprintf(message, sizeof(message), "Container %s resize requires restart", c->name);
-    } else if (action->reason == POD_KILL_CHANGED) {
-        snprintf(message, sizeof(message), "%s %s definition changed, will be restarted", init, c->name);
-    } else if (action->reason == POD_KILL_SUPERSEDED) {
-        grace = 0;
-        snprintf(message, sizeof(message), "Stopping container %s to restart all containers", c->name);
-    } else {
-        snprintf(message, sizeof(message), "Stopping container %s", c->name);
-    }
-    record_interruption(turn, c, action->reason);
-    pod_kill_container(turn->pod, turn->object, c, grace, message);
-}
-
-/* Deletes the API object, now that nothing of the pod is left. */
-static void finish(struct turn *turn)
-{
-    struct kubelet_pod *pod = turn->pod;
-    struct err err;
-    if (turn->gone)
-        return;
-    json_auto_t *options =
-        json_pack("{s:i, s:{s:s}}", "gracePeriodSeconds", 0, "preconditions", "uid", pod->uid);
-    int rc = client_delete(pod->kubelet->client, &kube_pods, pod->namespace, pod->name, options, &err);
-    if (rc && rc != ERR_NOT_FOUND && rc != ERR_CONFLICT) {
-        log_warn("kubelet", "delete %s/%s: %s", pod->namespace, pod->name, err.message);
-        turn_wake(turn, clock_wall_us() + SECOND);
-    }
-}
-
-static void start_container(const struct turn *turn, struct kubelet_container *c)
-{
-    json_auto_t *granted = pod_resize_granted(turn->pod, turn->object);
-    pod_start_container(turn->pod, granted, c);
-}
-
-static bool create_sandbox(struct turn *turn)
-{
-    if (!pod_create_sandbox(turn->pod, turn->object))
-        return true;
-    bool planned = turn->pod->sandbox_retry_us > clock_wall_us();
-    turn_wake(turn, planned ? turn->pod->sandbox_retry_us : clock_wall_us() + SECOND);
-    return false;
-}
-
-/* A listing may still show it as ready afterwards. */
-static bool stop_sandbox(struct turn *turn, const char *id)
-{
-    struct kubelet_pod *pod = turn->pod;
-    struct err err;
-    if (turn->has_stopped_sandbox) {
-        turn_wake(turn, clock_wall_us() + SECOND / 4);
-        return false;
-    }
-    turn->has_stopped_sandbox = true;
-    if (!pod_stop_sandbox(pod->kubelet, id, &err) || err.code == ERR_NOT_FOUND)
-        return true;
-    log_warn("kubelet", "stop sandbox of %s/%s: %s", pod->namespace, pod->name, err.message);
-    turn_wake(turn, clock_wall_us() + 2 * SECOND);
-    return false;
-}
-
-/* Carries one action out; false: the turn ends here. */
-static bool act(struct turn *turn, const struct pod_action *action)
-{
-    struct kubelet_pod *pod = turn->pod;
-    if (turn->is_stale && action->type != POD_ACTION_KILL)
-        return false;
-    switch (action->type) {
-    case POD_ACTION_CREATE_SANDBOX:
-        pod->removed = false; /* a merge has dropped its deletion */
-        return !pod->unmet && is_done(turn, pod_commit_wait(pod, turn->object)) &&
-               turn_prepare_volumes(turn) && is_done(turn, dra_prepare(pod, turn->object)) &&
-               create_sandbox(turn);
-    case POD_ACTION_START:
-        if (!turn_ensure_volumes(turn))
-            return false;
-        start_container(turn, pod->containers[action->index]);
-        return true;
-    case POD_ACTION_KILL:
-        kill_container(turn, action);
-        return true;
-    case POD_ACTION_STOP_SANDBOX:
-        return stop_sandbox(turn, pod->sandbox_id);
-    case POD_ACTION_STOP_SURPLUS_SANDBOX:
-        return stop_sandbox(turn, pod->surplus_sandbox);
-    case POD_ACTION_REMOVE:
-        pod->removed = pod_remove_all(pod, turn->object, needs_end_record(turn)) == 0;
-        if (!pod->removed)
-            turn_wake(turn, clock_wall_us() + 2 * SECOND);
-        return pod->removed;
-    case POD_ACTION_FINISH:
-        finish(turn);
-        return false;
-    }
-    return false;
-}
-
-bool pod_prepare(struct kubelet_pod *pod, const json_t *object)
-{
-    json_auto_t *copy = json_deep_copy(object);
-    struct turn turn = {.pod = pod, .object = copy, .wake_us = INT64_MAX};
-    return act(&turn, &(struct pod_action){.type = POD_ACTION_CREATE_SANDBOX}) &&
-           pod->sandbox == POD_SANDBOX_READY;
-}
-
-/* The object was deleted at once (grace 0) while a container was being stopped with more patience. */
-static void hurry_kills(struct turn *turn)
-{
-    struct kubelet_pod *pod = turn->pod;
-    int64_t grace = kill_grace(turn);
-    for (size_t i = 0; i < pod->container_count; i++) {
-        struct kubelet_container *c = pod->containers[i];
-        pod_lock(pod);
-        bool hurry = c->killing && c->kill_grace_s > grace && grace <= 1;
-        if (hurry)
-            c->kill_grace_s = grace;
-        char *id = hurry ? mem_strdup(c->kill_id) : NULL;
-        pod_unlock(pod);
-        if (id)
-            pod_stop_container(pod->kubelet, id, 0, NULL);
-        free(id);
     }
 }
 
@@ -581,7 +233,7 @@ static bool grant_resize(struct turn *turn, const struct pod_plan *plan)
     struct kubelet_pod *pod = turn->pod;
     unsigned room_changes = pod->kubelet->room_changes;
     bool wanted = pod_resize_wanted(pod, turn->object), waited = pod->resize.deferred;
-    if (wanted && (!is_done(turn, pod_resize_turn(pod, turn->object)) || !read_anew(turn)))
+    if (wanted && (!turn_is_done(turn, pod_resize_turn(pod, turn->object)) || !read_anew(turn)))
         return false;
     bool granted = try_resize(turn, plan);
     if (wanted || waited)
@@ -624,7 +276,7 @@ static bool is_first_sandbox(const struct turn *turn, const struct pod_plan *pla
 static bool make_first_sandbox(struct turn *turn, const struct pod_plan *plan)
 {
     struct late_status *late = turn_tell_if_late(turn, plan);
-    bool made = act(turn, &plan->actions[0]);
+    bool made = turn_act(turn, &plan->actions[0]);
     turn_end_late(turn, late);
     if (!made)
         turn_tell(turn, plan);
@@ -641,7 +293,7 @@ static bool carry_out(struct turn *turn, const struct pod_plan *plan)
         turn_tell(turn, plan);
     bool go_on = plan->action_count > 0;
     for (size_t i = 0; i < plan->action_count && go_on; i++)
-        go_on = act(turn, &plan->actions[i]);
+        go_on = turn_act(turn, &plan->actions[i]);
     if (tell_later && !go_on)
         turn_tell(turn, plan);
     return go_on;
@@ -661,9 +313,9 @@ static void run_rounds(struct turn *turn)
     struct pod_plan plan;
     note_stopping(turn);
     if (turn_deleting(turn))
-        hurry_kills(turn);
-    else if (is_done(turn, suspicion_blocks(pod, turn->object) ? clock_wall_us() + SECOND / 4
-                                                               : pod_admit(pod, turn->object)))
+        turn_hurry_kills(turn);
+    else if (turn_is_done(turn, suspicion_blocks(pod, turn->object) ? clock_wall_us() + SECOND / 4
+                                                                    : pod_admit(pod, turn->object)))
         turn_wake(turn, dra_check(pod, turn->object));
     else
         return;
@@ -672,7 +324,7 @@ static void run_rounds(struct turn *turn)
             observe(turn);
         turn_refresh_volumes(turn);
         turn_wake(turn, pod_resize_apply(pod, turn->object));
-        decide(turn, &plan);
+        turn_decide(turn, &plan);
         note_stopping(turn);
         if (plan.over && !pod_any_running(pod)) /* before the status lets the scheduler give them away */
             release_devices(turn);

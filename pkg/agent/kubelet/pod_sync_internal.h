@@ -1,4 +1,4 @@
-/* The state of one sync (turn) of a pod's task (pod_sync.c), and its status updates (pod_status_update.c). */
+/* The state of one sync (turn) of a pod's task (pod_sync.c), and its steps. */
 #ifndef KATENA_KUBELET_POD_SYNC_INTERNAL_H
 #define KATENA_KUBELET_POD_SYNC_INTERNAL_H
 
@@ -21,6 +21,14 @@ static inline void turn_wake(struct turn *turn, int64_t at_us)
         turn->wake_us = at_us;
 }
 
+/* For a step that returns 0, or when to try again. */
+static inline bool turn_is_done(struct turn *turn, int64_t again_us)
+{
+    if (again_us)
+        turn_wake(turn, again_us);
+    return !again_us;
+}
+
 /* An eviction as unreachable, which the answer to any write may show, counts once the pod is given up. */
 static inline bool turn_deleting(const struct turn *turn)
 {
@@ -37,6 +45,14 @@ static inline bool kubelet_pod_has_vanished(struct kubelet_pod *pod)
     pod_unlock(pod);
     return vanished;
 }
+
+/* pod_decide.c */
+void turn_decide(struct turn *turn, struct pod_plan *plan);
+bool turn_needs_end_record(const struct turn *turn);
+
+/* pod_act.c. The first returns whether the plan's next action may follow. */
+bool turn_act(struct turn *turn, const struct pod_action *action);
+void turn_hurry_kills(struct turn *turn);
 
 /* pod_volumes.c */
 bool turn_prepare_volumes(struct turn *turn); /* makes or refreshes them; false: not possible now */
