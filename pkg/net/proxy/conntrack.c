@@ -2,7 +2,7 @@
 #include "proxy/conntrack.h"
 
 #include "base/mem.h"
-#include "proxy/netlink_attribute.h"
+#include "host/netlink_attribute.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

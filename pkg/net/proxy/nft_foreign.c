@@ -2,7 +2,7 @@
 #include "proxy/nft_foreign.h"
 
 #include "base/mem.h"
-#include "proxy/netlink_attribute.h"
+#include "host/netlink_attribute.h"
 
 #include <arpa/inet.h>
 #include <endian.h>

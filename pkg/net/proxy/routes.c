@@ -5,7 +5,7 @@
 #include "proxy/routes.h"
 
 #include "proxy/host_settings.h"
-#include "proxy/netlink_request.h"
+#include "host/netlink_request.h"
 
 #include <errno.h>
 #include <ifaddrs.h>

@@ -3,8 +3,8 @@
 
 #include "base/mem.h"
 #include "codec/json.h"
-#include "proxy/netlink_attribute.h"
-#include "proxy/netlink_request.h"
+#include "host/netlink_attribute.h"
+#include "host/netlink_request.h"
 
 #include <errno.h>
 #include <linux/genetlink.h>

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "object/storage.h"
-#include "proxy/netlink_request.h"
+#include "host/netlink_request.h"
 #include "proxy/nft_table.h"
 #include "proxy/wireguard.h"
 

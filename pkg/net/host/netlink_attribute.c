@@ -1,5 +1,5 @@
 /* See netlink_attribute.h. */
-#include "proxy/netlink_attribute.h"
+#include "host/netlink_attribute.h"
 
 #include <string.h>
 

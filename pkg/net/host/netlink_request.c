@@ -1,5 +1,5 @@
 /* See netlink_request.h. */
-#include "proxy/netlink_request.h"
+#include "host/netlink_request.h"
 
 #include "base/mem.h"
 
