@@ -31,7 +31,7 @@ static const struct help_entry options[] = {
     {"--node-external-ip ADDRESS[,ADDRESS]", "External IP address of the node."},
     {"--flannel-iface NAME", "Network interface whose address is the default for --node-ip."},
     {"--resolv-conf FILE", "Resolver configuration for names outside the cluster."},
-    {"--cluster-dns ADDRESS", "DNS server for pods, in place of the built-in one."},
+    {"--cluster-dns ADDRESS", "IP address of the DNS server for pods."},
     {"--ingress-exclusive-hosts", "Let each Ingress host belong to one namespace. Set it as on the servers."},
 
     HELP_GROUP("Kubelet options"),

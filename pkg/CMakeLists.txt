@@ -48,6 +48,7 @@ katena_component(net/extdns DEPS dns peer reconcile)
 katena_component(net/proxy DEPS helpers host reconcile LIBS PkgConfig::NFTABLES)
 target_link_options(katena_proxy INTERFACE # see nft.c
   LINKER:--undefined=mnl_socket_recvfrom,--export-dynamic-symbol=mnl_socket_recvfrom)
+katena_component(net/netcheck DEPS blob proxy)
 katena_component(net/vip DEPS helpers)
 katena_component(net/ingress DEPS helpers https reconcile LIBS PkgConfig::OPENSSL PkgConfig::PCRE2 PkgConfig::PSL)
 katena_embed(ingress ingress_filters_lua pkg/net/ingress/haproxy_filters.lua)
@@ -79,7 +80,7 @@ katena_component(storage/share DEPS mirror)
 
 # What runs the pods of a node
 katena_component(agent/hardware DEPS client LIBS PkgConfig::ZLIB)
-katena_component(agent/kubelet DEPS blob image cri stream dns https volume quarantine)
+katena_component(agent/kubelet DEPS blob image cri stream dns host https volume quarantine)
 katena_component(agent/migration DEPS kubelet)
 katena_component(agent/uplink DEPS helpers mux quarantine stream)
 
@@ -124,4 +125,4 @@ katena_component(ops/autoupgrade DEPS blob reconcile)
 katena_component(ops/envtest DEPS server features controller scheduler LIBS PkgConfig::MICROHTTPD)
 
 # The node, which starts and connects all other components
-katena_component(node DEPS server features alert replication share autoupgrade import leader_election witness rebalance sleep reputation volume_snapshot backup peer scheduler controller dns extdns hardware kubelet migration uplink ipc_client proxy vip ingress manifest helm https)
+katena_component(node DEPS server features alert replication share autoupgrade import leader_election witness rebalance sleep reputation volume_snapshot backup peer scheduler controller dns extdns hardware kubelet migration uplink ipc_client proxy netcheck vip ingress manifest helm https)

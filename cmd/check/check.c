@@ -13,14 +13,16 @@
 #include "base/listener.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "base/ports.h"
 #include "base/subprocess.h"
 #include "base/tree_walk.h"
 #include "codec/json.h"
 #include "cri/external.h"
 #include "cri/registry_hosts.h"
 #include "health/unsafe_settings.h"
+#include "netcheck/netcheck.h"
 #include "pack/flow.h"
-#include "peer/peer.h"
+#include "proxy/host_listeners.h"
 
 #include <fcntl.h>
 #include <fnmatch.h>
@@ -41,7 +43,8 @@ const struct help check_help = {
     .summary = "Check that this host meets the requirements of a node",
     .description =
         "Run preflight checks: find out whether this host meets the requirements of a node, show how to fix "
-        "each problem, and report the node's disk usage. This does not change the host.",
+        "each problem, and report the node's disk usage. A running node also tests its pod network. This "
+        "does not change the host.",
     .usage = HELP_LIST({"[OPTION...]", NULL}),
     .options = HELP_LIST(HELP_JSON),
     .also_takes = &server_help,
@@ -54,7 +57,7 @@ enum weight { OPTIONAL, WANTED, NEEDED };
 struct check {
     const struct node_options *node;
     int failures;
-    json_t *results; /* for -o json */
+    json_t *results, *ports; /* for -o json */
 };
 
 /* One line, and below it the remedy if that is called for. */
@@ -191,22 +194,67 @@ static void check_network(struct check *c)
 
 /* ---- ports, disk, clock ---- */
 
-static void check_port(struct check *c, int port, const char *ours, enum weight weight, const char *remedy)
+static void check_port(struct check *c, const struct port_use *use, int port)
 {
     mem_auto char *who = listener_of(port);
-    tell(c, !who || !strncmp(who, ours, strlen(ours)), weight, remedy, "port %d is %s%s", port,
-         who ? "in use by " : "free", who ?: "");
+    mem_auto char *remedy =
+        mem_printf("stop that process%s%s", use->option ? ", or set " : "", use->option ?: "");
+    bool ours = who && !strncmp(who, use->program, strlen(use->program));
+    if (who || use->first == use->last)
+        tell(c, !who || ours, use->flags & PORT_REQUIRED ? NEEDED : WANTED, remedy, "port %d is %s%s", port,
+             who ? "in use by " : "free", who ?: "");
 }
 
+/* An agent serves Ingresses only if its cluster allows that, which this host does not know. */
 static void check_ports(struct check *c)
 {
-    static const char for_ingress[] = "to serve Ingresses, stop that process; or set --disable ingress";
-    check_port(c, c->node->port, "katena", NEEDED, "stop that process, or set --https-listen-port");
-    check_port(c, c->node->peer_port ?: PEER_PORT, "katena", NEEDED, "stop that process, or set --peer-port");
-    if (c->node->control_plane_only || (c->node->disabled & NODE_INGRESS))
+    const struct node_options *o = c->node;
+    bool pods = !o->control_plane_only, ingress = pods && !(o->disabled & NODE_INGRESS);
+    const struct ports_node node = {.api = o->agent ? 0 : o->port,
+                                    .peers = o->agent ? 0 : o->peer_port ?: PORT_PEERS,
+                                    .kubelet = pods ? o->kubelet_port : 0,
+                                    .dns = pods && !(o->disabled & NODE_DNS) ? PORT_ANY : 0,
+                                    .http = ingress,
+                                    .https = ingress,
+                                    .multicast = !o->agent && !(o->disabled & NODE_MULTICAST),
+                                    .wireguard = pods && o->wireguard,
+                                    .mirrors = pods && !(o->disabled & NODE_STORAGE),
+                                    .shares = pods && !(o->disabled & NODE_STORAGE)};
+    json_auto_t *listeners = host_listeners();
+    struct port_use rows[PORTS_MAX];
+    size_t count = ports_of(rows, &node);
+    for (const struct port_use *use = rows; use < rows + count; use++) {
+        json_array_append_new(c->ports, json_pack("{ss ss si si}", "use", use->name, "protocol",
+                                                  use->protocol, "first", use->first, "last", use->last));
+        for (int port = use->first; use->program && port <= use->last; port++) {
+            mem_auto char *key = mem_printf("tcp . %d", port);
+            if (use->first == use->last ? !(o->agent && !strcmp(use->name, "ingress"))
+                                        : !!json_at(listeners, key))
+                check_port(c, use, port);
+        }
+    }
+}
+
+/* What a running node finds when it tests its network. */
+static void check_running_node(struct check *c)
+{
+    json_auto_t *result = NULL;
+    const json_t *hop;
+    struct err err;
+    size_t i;
+    int rc = netcheck_ask(&result, c->node->data_dir, &err);
+    if (rc == ERR_NOT_FOUND)
         return;
-    check_port(c, 80, "haproxy", WANTED, for_ingress);
-    check_port(c, 443, "haproxy", WANTED, for_ingress);
+    if (rc || json_str(result, "skipped"))
+        tell(c, false, rc ? WANTED : OPTIONAL, rc ? err.message : json_str(result, "skipped"),
+             "the pod network was not tested");
+    json_array_foreach(json_at(result, "hops"), i, hop)
+    {
+        if (json_bool_at(hop, "ok"))
+            tell(c, true, WANTED, NULL, "pods reach %s", json_str_or_empty(hop, "name"));
+    }
+    if (json_str(result, "message"))
+        tell(c, false, WANTED, json_str(result, "message"), "the node's network has a fault");
 }
 
 /* Looks at the directory, or at that in which it would be made. Returns the MiB that are free there. */
@@ -289,13 +337,13 @@ static bool run_checks(struct check *c)
         check_runtime(c);
         check_cgroups(c);
         check_network(c);
+        check_running_node(c);
         if (!(node->disabled & NODE_STORAGE))
             tell_findings(c, check_storage(), OPTIONAL);
     }
     if (!(node->disabled & NODE_HELM))
         check_program(c, "helm", WANTED, "for HelmCharts: install katena's package, or put Helm on the PATH");
-    if (!c->node->agent)
-        check_ports(c);
+    check_ports(c);
     check_disk(c);
     check_backup_dir(c, node->backup.target);
     if (node->storage_path && !node->control_plane_only)
@@ -309,8 +357,8 @@ static bool run_checks(struct check *c)
 
 static int check_host(const struct node_options *node)
 {
-    json_auto_t *report = json_pack("{sb s[]}", "ok", true, "checks");
-    struct check c = {.node = node, .results = json_at(report, "checks")};
+    json_auto_t *report = json_pack("{sb s[] s[]}", "ok", true, "checks", "ports");
+    struct check c = {.node = node, .results = json_at(report, "checks"), .ports = json_at(report, "ports")};
     if (run_checks(&c) && access(node->data_dir, R_OK) == 0) {
         progress_show("Measuring the disk usage of %s", node->data_dir);
         json_object_set_new(report, "disk",

@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/ports.h"
 #include "codec/json.h"
 #include "health/unsafe_settings.h"
 #include "kubelet/eviction/pressure_plan.h"
@@ -251,7 +252,7 @@ int server_arguments_parse(struct server_arguments *arguments, int argc, char **
                                            .node = {.data_dir = DEFAULT_DATA_DIR,
                                                     .bind_address = DEFAULT_BIND_ADDRESS,
                                                     .port = DEFAULT_API_PORT,
-                                                    .kubelet_port = NODE_KUBELET_PORT,
+                                                    .kubelet_port = PORT_KUBELET,
                                                     .tls_san = arguments->tls_san,
                                                     .peer_addresses = arguments->peer_addresses}};
     if (settings_last(settings, "help"))

@@ -77,8 +77,9 @@ static const struct help_entry options[] = {
      "To change it, set it on all nodes."},
     {"--cluster-domain DOMAIN",
      "DNS domain of a new cluster (default cluster.local, or the domain of the existing cluster)."},
-    {"--cluster-dns ADDRESS[,ADDRESS...]", "IP address of the DNS server for pods, such as the Service of "
-                                           "CoreDNS (default: the built-in DNS server of the node)."},
+    {"--cluster-dns ADDRESS[,ADDRESS...]",
+     "IP address of the DNS server for pods (default: the tenth of the Service network). In that network, "
+     "the built-in server answers at it unless a Service does."},
     {"--resolv-conf FILE",
      "Resolver configuration for pods and the cluster DNS (default: that of the host)."},
     {"--ingress-exclusive-hosts", "Reserve each host name for the namespace whose Ingress used it first."},

@@ -8,6 +8,7 @@
 #include "base/listener.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/ports.h"
 #include "codec/json.h"
 #include "cri/external.h"
 #include "helpers/address_pool.h"
@@ -79,7 +80,7 @@ static bool is_own_socket(const struct node_options *running, const char *addres
 {
     const char *own = running->bind_address;
     return (ip_is_any(own) || ip_is_any(address) || !strcmp(own, address)) &&
-           (port == running->port || port == (running->peer_port ?: PEER_PORT) ||
+           (port == running->port || port == (running->peer_port ?: PORT_PEERS) ||
             port == running->kubelet_port);
 }
 
@@ -89,7 +90,7 @@ static int try_port(const struct server_arguments *running, const json_t *now, c
 {
     const char *address = settings_last(now, "bind-address") ?: DEFAULT_BIND_ADDRESS;
     const char *value = settings_last(now, name);
-    int fd, port = value ? atoi(value) : !strcmp(name, "peer-port") ? PEER_PORT : DEFAULT_API_PORT;
+    int fd, port = value ? atoi(value) : !strcmp(name, "peer-port") ? PORT_PEERS : DEFAULT_API_PORT;
     if (running->is_agent || is_own_socket(&running->node, address, port))
         port = 0;
     int rc = listener_open(&fd, address, port, err);

@@ -9,6 +9,7 @@
 #include "ingress/ingress.h"
 #include "kubelet/host_logs.h"
 #include "kubelet/partition/fence_watchdog.h"
+#include "netcheck/netcheck.h"
 #include "node/node_clock.h"
 #include "node/node_follow.h"
 #include "node/node_keys.h"
@@ -128,6 +129,7 @@ int node_cleanup(const char *data_dir, struct err *err)
         return err_set_errno(err, "cannot use the data directory %s", data_dir);
     ingress_cleanup(path);
     dns_cleanup(path);
+    netcheck_cleanup(path);
     host_logs_withdraw(path);
     pod_thaw_left(path);
     int rc = containerd_stop_all(path, err);

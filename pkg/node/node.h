@@ -21,8 +21,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define NODE_KUBELET_PORT 10250
-
 struct ipc;
 struct node;
 struct resource_key;
@@ -62,7 +60,7 @@ struct node_options {
     const char *service_cidr; /* NULL: the cluster's, or "10.43.0.0/16" */
     const char *vips; /* virtual IPs: one, or one of each family with a comma; NULL: none of its own */
     const char *const *pools; /* ranges of helpers/address_pool.h, NULL-terminated; may be NULL */
-    const char *cluster_dns;  /* addresses that pods ask for names, with commas; NULL: the node */
+    const char *cluster_dns;  /* addresses that pods ask for names, with commas; NULL: the default */
     const char *cluster_domain, *node_port_range; /* NULL: the cluster's, or the default */
     const char *resolv_conf;                      /* NULL: the host's */
     const char *storage_path;                     /* of new local-path volumes; NULL: in the data directory */

@@ -4,11 +4,19 @@
  */
 #include "node/node_internal.h"
 
+#include "base/file.h"
 #include "base/log.h"
+#include "base/mem.h"
+#include "codec/json.h"
+#include "helpers/network.h"
+#include "host/host_ranges.h"
 #include "kubelet/node/pod_network.h"
 
+#include <net/ethernet.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
 
 #define DNS_ADDRESS 10 /* as k3s and others have it */
 
@@ -28,13 +36,21 @@ static struct ip_pair families_of(const struct node *node)
                             .count = 1};
 }
 
+static struct host_address find_on_host(enum ip_family family)
+{
+    host_state_auto struct host_state host;
+    host_state_read(&host, &(struct err){0});
+    return host_address_find(&host, family);
+}
+
 void node_resolve_address(struct node *node)
 {
     const struct node_options *o = &node->options;
     enum ip_family family = families_of(node).items[0].family;
     struct ip_pair given;
     struct ip address;
-    char found[NODE_ADDRESS_MAX];
+    memset(node->of_host, 0, sizeof(node->of_host));
+    node->of_host[family].address = find_on_host(family);
     ip_pair_parse(&given, o->node_ips);
     const struct ip *named = ip_pair_find(&given, family);
     bool bound = !ip_is_any(o->bind_address) && !ip_is_loopback(o->bind_address);
@@ -44,11 +60,10 @@ void node_resolve_address(struct node *node)
     else if (named)
         ip_print(node->address, named);
     else
-        node_default_address(node->address, family);
+        ip_print(node->address, &node->of_host[family].address.ip);
     if (ip_parse(&address, node->address))
         ip_print(node->address, &address);
-    node->led_out = node_find_address(found, family) && !strcmp(found, node->address);
-    node->follows_host =
+    node->of_host[family].follows =
         !o->advertise_address && !bound && !named && strcmp(node->address, o->bind_address) != 0;
 }
 
@@ -99,6 +114,56 @@ static int check_sizes(const struct ip *pods, const struct ip *services, struct 
     return 0;
 }
 
+/* ---- a new cluster's networks, and those of the host ---- */
+
+/* A chain that has lost its record is no new cluster. */
+static bool begins_cluster(const struct node *node)
+{
+    mem_auto char *chain = mem_printf("%s/chain/node.key", node->data_dir ?: "");
+    return !*node->record.cluster_cidr && !node->record.has_chain && !node->options.join &&
+           !node->options.agent && access(chain, F_OK) != 0;
+}
+
+/* The first address of --cluster-dns that is in one of these networks; false: none. */
+static bool find_given_dns(struct ip *out, const struct node *node, const struct ip *networks, size_t count)
+{
+    json_auto_t *given = network_split(node->options.cluster_dns);
+    for (size_t i = 0; i < json_array_size(given); i++)
+        for (size_t k = 0; k < count; k++)
+            if (ip_parse(out, json_string_value(json_array_get(given, i))) && ip_within(out, &networks[k]))
+                return true;
+    return false;
+}
+
+static int avoid_host(struct ip *range, const struct ip *other, const struct choice *c,
+                      const struct node *node, struct err *err)
+{
+    host_state_auto struct host_state host;
+    char text[IP_TEXT_MAX], chosen[IP_TEXT_MAX], network[HOST_ROUTE_TEXT_MAX];
+    const struct host_route *route =
+        host_state_read(&host, &(struct err){0}) ? NULL : host_find_collision(&host, range);
+    if (!route)
+        return 0;
+    ip_print_network(text, range);
+    host_route_print(network, &host, route);
+    if (c->given)
+        return err_set(err, ERR_INVALID,
+                       "%s %s overlaps this host's network %s: choose another range, or omit "
+                       "the option",
+                       c->flag, text, network);
+    if (find_given_dns(&(struct ip){0}, node, range, 1))
+        return err_set(err, ERR_INVALID,
+                       "--cluster-dns is in the default range %s, which overlaps this host's "
+                       "network %s: omit the option, or choose another address and %s",
+                       text, network, c->flag);
+    if (!host_choose_range(range, &host, other))
+        return err_set(err, ERR_INVALID, "the default range %s overlaps this host's network %s: set %s", text,
+                       network, c->flag);
+    log_warn("node", "the default range %s overlaps this host's network %s, so the cluster uses %s %s", text,
+             network, c->flag, ip_print_network(chosen, range));
+    return 0;
+}
+
 /* The record has them as they were given, so that the same options fit at the next start. */
 static void remember(char out[IP_PAIR_MAX], char known[NODE_CIDR_MAX], const char *given,
                      const struct ip_pair *networks)
@@ -135,12 +200,13 @@ static void add_second_ip(struct node *node, struct ip_pair *own, const struct i
                           enum ip_family family)
 {
     const struct ip *named = ip_pair_find(given, family);
-    char found[NODE_ADDRESS_MAX];
-    node->second_follows_host = !named;
+    const struct host_address found = find_on_host(family);
+    node->of_host[family].follows = !named;
+    node->of_host[family].address = found;
     if (named)
         own->items[own->count++] = *named;
-    else if (node_find_address(found, family))
-        ip_parse(&own->items[own->count++], found);
+    else if (found.rank >= HOST_ADDRESS_INTERFACE)
+        own->items[own->count++] = found.ip;
     else
         log_warn("node",
                  "this host has no %s address: until it has one, other nodes reach its pods only over the "
@@ -169,7 +235,21 @@ static int resolve_node_ips(struct node *node, const struct ip_pair *families, s
         add_second_ip(node, &own, &given, families->items[1].family);
     ip_pair_print(node->ips, &own);
     ip_pair_print(node->external_ips, &outer);
+    host_state_auto struct host_state host;
+    host_state_read(&host, &(struct err){0});
+    node->link_mtu = host_mtu_of(&host, node->ips) ?: ETHERMTU;
     return 0;
+}
+
+/* As in k3s, --cluster-dns names the address of the built-in server, if it is one of the Service network. */
+static void resolve_dns_address(struct node *node, const struct ip_pair *services)
+{
+    struct ip given;
+    if (find_given_dns(&given, node, services->items, services->count))
+        ip_print(node->dns_address, &given);
+    else if (!node_service_address(node->dns_address, node->service_cidr, DNS_ADDRESS))
+        log_warn("node", "the cluster has no DNS: its service CIDR, %s, has no tenth address",
+                 node->service_cidr);
 }
 
 int node_resolve_networks(struct node *node, struct err *err)
@@ -185,17 +265,57 @@ int node_resolve_networks(struct node *node, struct err *err)
         rc = choose_networks(&services, &of_services, &families, err);
     for (size_t i = 0; !rc && i < families.count; i++)
         rc = check_sizes(&pods.items[i], &services.items[i], err);
+    for (size_t i = 0; !rc && begins_cluster(node) && i < families.count; i++)
+        rc = avoid_host(&pods.items[i], &services.items[i], &of_pods, node, err)
+                 ?: avoid_host(&services.items[i], &pods.items[i], &of_services, node, err);
     if (rc)
         return rc;
     remember(node->cluster_cidr, record->cluster_cidr, o->cluster_cidr, &pods);
     remember(node->service_cidr, record->service_cidr, o->service_cidr, &services);
     node_service_address(node->service_address, node->service_cidr, 1);
-    bool answers = !o->cluster_dns && !(o->disabled & NODE_DNS);
-    if (answers && !node_service_address(node->dns_address, node->service_cidr, DNS_ADDRESS))
-        log_warn("node", "the cluster has no DNS: its service CIDR, %s, has no tenth address",
-                 node->service_cidr);
+    if (!(o->disabled & NODE_DNS))
+        resolve_dns_address(node, &services);
     if (ip_pair_find(&families, IP_V6) && ip_is_any(o->bind_address))
         o->bind_address = "::";
     node_resolve_address(node);
     return resolve_node_ips(node, &families, err);
+}
+
+/* ---- changes of the host ---- */
+
+/* The interface that the node has had to leave is noted in memory, so that it outlasts the restart. */
+static bool has_moved(const struct node *node, const struct host_state *host, enum ip_family family)
+{
+    const struct host_address *current = &node->of_host[family].address,
+                              best = host_address_find(host, family);
+    mem_auto char *path = file_run_dir(node->data_dir, family == IP_V6 ? "left6" : "left");
+    buf_auto struct buf left = BUF_INIT;
+    char from[IP_TEXT_MAX], to[IP_TEXT_MAX];
+    file_read(&left, path, NULL);
+    if (!host_address_is_replaced(host, current, &best, buf_str(&left)))
+        return false;
+    if (!strcmp(best.interface, buf_str(&left)))
+        unlink(path);
+    else if (!left.len && current->rank == HOST_ADDRESS_DEFAULT_ROUTE &&
+             strcmp(best.interface, current->interface) != 0)
+        file_replace(path, current->interface, strlen(current->interface), &(struct err){0});
+    log_info("node", "this host's address changed to %s from %s: restarting with the new address",
+             ip_print(to, &best.ip), ip_print(from, &current->ip));
+    return true;
+}
+
+/* A larger MTU does no harm, and is taken at the next start. */
+bool node_host_has_changed(const struct node *node)
+{
+    host_state_auto struct host_state host;
+    if (host_state_read(&host, &(struct err){0}))
+        return false;
+    for (enum ip_family family = IP_V4; family <= IP_V6; family++)
+        if (node->of_host[family].follows && has_moved(node, &host, family))
+            return true;
+    int mtu = host_mtu_of(&host, node->ips);
+    if (!node->proxy || !mtu || mtu >= MIN(node->link_mtu, ETHERMTU))
+        return false;
+    log_info("node", "the MTU of this host's interface is now %d: restarting, so that new pods get it", mtu);
+    return true;
 }

@@ -9,7 +9,6 @@
 #include "base/clock.h"
 #include "base/clock_agreed.h"
 #include "base/deadline.h"
-#include "base/host_ip.h"
 #include "base/log.h"
 #include "dns/mdns.h"
 #include "node/node_clock.h"
@@ -17,17 +16,13 @@
 #include "node/node_keys.h"
 #include "node/node_vip.h"
 #include "pki/pki.h"
-#include "proxy/proxy.h"
 #include "node/node_agent.h"
 #include "agents/agents.h"
 
-#include <errno.h>
-#include <linux/rtnetlink.h>
 #include <poll.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/signalfd.h>
-#include <sys/socket.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -57,12 +52,12 @@ static void arm_clock(int fd)
 }
 
 /* What cannot be watched has a descriptor of -1, which poll leaves out. */
-static void open_sources(struct host *host, const sigset_t *ending, bool six, int watch_lost_fd)
+static void open_sources(struct host *host, const sigset_t *ending, int watch_lost_fd)
 {
     const int fds[SOURCES] = {
         [SIGNALS] = signalfd(-1, ending, SFD_CLOEXEC),
         [CLOCK] = timerfd_create(CLOCK_REALTIME, TFD_CLOEXEC | TFD_NONBLOCK),
-        [ADDRESSES] = host_ip_watch(six),
+        [ADDRESSES] = host_watch_open(),
         [QUESTIONS] = host->mdns ? mdns_fd(host->mdns) : -1,
         [TIME] = clock_set_fd(),
         [WATCH_LOST] = watch_lost_fd,
@@ -72,19 +67,6 @@ static void open_sources(struct host *host, const sigset_t *ending, bool six, in
     for (int i = 0; i < SOURCES; i++)
         host->sources[i] = (struct pollfd){.fd = fds[i], .events = POLLIN};
     arm_clock(fds[CLOCK]);
-}
-
-/* Returns whether anything but floating addresses has changed: those are renewed every second. */
-static bool drain(int fd)
-{
-    struct nlmsghdr messages[8192 / sizeof(struct nlmsghdr)];
-    struct host_ip ip;
-    bool changed = false;
-    ssize_t left;
-    while ((left = recv(fd, messages, sizeof(messages), 0)) > 0)
-        for (const struct nlmsghdr *m = messages; NLMSG_OK(m, left); m = NLMSG_NEXT(m, left))
-            changed |= !host_ip_from_message(&ip, m) || !ip.floating;
-    return changed || (left < 0 && errno == ENOBUFS);
 }
 
 /* Returns how long the next wait may be, of left_ms. */
@@ -125,7 +107,7 @@ static int wait_for_host(struct host *host)
             host->clock_set = true;
             return 0;
         }
-        if (ready > 0 && sources[ADDRESSES].revents && drain(sources[ADDRESSES].fd)) {
+        if (ready > 0 && sources[ADDRESSES].revents && host_watch_drain(sources[ADDRESSES].fd)) {
             if (!host->changed)
                 until_ms = clock_mono_us() / 1000 + SETTLE_MS;
             host->changed = true;
@@ -134,26 +116,6 @@ static int wait_for_host(struct host *host)
             answer_questions(host);
     }
     return 0;
-}
-
-/* A node keeps its address while the host has it, whatever else comes. */
-static bool is_replaced(const char *address, enum ip_family family, bool bridges)
-{
-    char found[NODE_ADDRESS_MAX];
-    if (!node_find_address(found, family) || !strcmp(found, address) || node_address_lasts(address, bridges))
-        return false;
-    log_info("node", "this host's address changed to %s from %s: restarting with the new address", found,
-             address);
-    return true;
-}
-
-static bool has_moved(const struct node *node)
-{
-    enum ip_family first = ip_family_of(node->address);
-    const char *comma = strchr(node->ips, ',');
-    return (node->follows_host && is_replaced(node->address, first, node->led_out)) ||
-           (node->second_follows_host &&
-            is_replaced(comma ? comma + 1 : "none", first == IP_V4 ? IP_V6 : IP_V4, true));
 }
 
 /* A renewal that is due stays owed until the node has started again with the new certificates. */
@@ -189,7 +151,7 @@ static bool is_outdated(struct node *node)
         return true;
     }
     if (node->agent || !check_certificates(node))
-        return has_moved(node) || node_follow_is_outdated(node);
+        return node_host_has_changed(node) || node_follow_is_outdated(node);
     log_info("node", "restarting with new certificates");
     return true;
 }
@@ -202,13 +164,10 @@ int node_await(struct node *node, const sigset_t *ending)
                         .follow_fd = node->follow_fd,
                         .vip_retry_ms = INT64_MAX};
     int caught = 0;
-    open_sources(&host, ending, strchr(node->cluster_cidr, ':') || strchr(node->options.bind_address, ':'),
-                 node->watch_lost_fd);
+    open_sources(&host, ending, node->watch_lost_fd);
     while (!caught && !is_outdated(node)) {
         if (host.mdns)
             mdns_follow(host.mdns);
-        if (host.changed && node->proxy) /* routes go with an address, and do not come back with it */
-            proxy_check_routes(node->proxy);
         caught = wait_for_host(&host);
         check_clock(node, host.clock_set);
     }

@@ -4,6 +4,7 @@
 
 #include "audit/audit.h"
 #include "base/mem.h"
+#include "base/ports.h"
 #include "node/node_join.h"
 #include "node/node_vip.h"
 #include "peer/address.h"
@@ -14,7 +15,7 @@ static int check_peer_addresses(struct node *node, struct err *err)
 {
     struct node_options *o = &node->options;
     struct address address;
-    o->peer_port = o->peer_port ?: PEER_PORT;
+    o->peer_port = o->peer_port ?: PORT_PEERS;
     if (o->peer_port == o->port)
         return err_set(err, ERR_INVALID,
                        "--https-listen-port and --peer-port need different ports, but both are %d", o->port);

@@ -2,6 +2,7 @@
 #include "node/node_extdns.h"
 
 #include "base/mem.h"
+#include "base/ports.h"
 #include "codec/json.h"
 #include "context/node_events.h"
 #include "extdns/extdns.h"
@@ -27,7 +28,7 @@ static void dial(const struct node *node, const struct registry_validator *membe
     for (size_t i = 0; i < IP_FAMILIES; i++)
         list[i] = json_string_value(json_array_get(hosts, i));
     peers_learn_published(node_peers_handle(node->peers), member->key, list,
-                          colon ? (int)strtol(colon + 1, NULL, 10) : PEER_PORT);
+                          colon ? (int)strtol(colon + 1, NULL, 10) : PORT_PEERS);
 }
 
 static void on_found(void *node, const char *name, const json_t *hosts)

@@ -4,6 +4,7 @@
 
 #include "base/ip.h"
 #include "controller/manager.h"
+#include "host/host_address.h"
 #include "node/node_components.h"
 #include "node/node_peers.h"
 #include "node/node_record.h"
@@ -30,9 +31,13 @@ struct node {
     char name[NODE_NAME_MAX];
     char local_name[NODE_NAME_MAX]; /* NODE.local; empty: it does not answer for that */
     char address[NODE_ADDRESS_MAX];
-    bool follows_host;        /* the address is the host's, and not one that somebody named */
-    bool led_out;             /* others could be reached from it */
-    bool second_follows_host; /* as follows_host, of the second family */
+    /* By family: the addresses that the host has chosen, and not an option. */
+    struct {
+        bool follows;
+        struct host_address address;
+    } of_host[IP_FAMILIES];
+    int link_mtu; /* of the interfaces of its addresses, at the start */
+    char bridge[IFNAMSIZ];
     /* One, or one of each family with a comma; external_ips may be empty. */
     char ips[IP_PAIR_MAX], external_ips[IP_PAIR_MAX];
     char cluster_cidr[IP_PAIR_MAX], service_cidr[IP_PAIR_MAX], pod_cidr[IP_PAIR_MAX];
@@ -99,6 +104,7 @@ struct node {
     struct rebalance *balance;
     struct sleeper *sleeper;
     struct proxy *proxy;
+    struct netcheck *netcheck;
     struct dns *dns;
     struct dns_standby *dns_standby; /* only in the kubelet's process */
     int dns_port;                    /* 0: it does not answer */
@@ -148,6 +154,8 @@ const char *node_own_network(const struct node *node);
  * (node_addresses.c). */
 void node_resolve_address(struct node *node);
 int node_resolve_networks(struct node *node, struct err *err);
+/* Whether the host's network has changed so that the node has to restart; it logs why. */
+bool node_host_has_changed(const struct node *node);
 /* After one of those (node_network.c). */
 void node_resolve_peer_addresses(struct node *node);
 
@@ -171,27 +179,8 @@ int node_await_check(struct node *node, struct err *err);
  */
 int node_rotate_key(void *arg, struct err *err);
 
-/* The address that this host would use towards others: of the default route's interface, else of the first
- * interface that is up, bridges last, else that of the loopback. Sends nothing. */
-void node_default_address(char out[NODE_ADDRESS_MAX], enum ip_family family);
-/* The same; false when there is only a bridge's, or none. */
-bool node_find_address(char out[NODE_ADDRESS_MAX], enum ip_family family);
-/* Whether the host has the address, and not on the loopback interface, nor, unless bridges count, on a
- * bridge. */
-bool node_address_lasts(const char *address, bool bridges);
-
-/* The Ethernet address of the one interface that has these addresses; NULL: there is none. The caller frees.
- */
-char *node_link_of(const char *addresses);
-
 /* An address of a service CIDR: the first is that of the kubernetes Service. False: there are fewer. */
 bool node_service_address(char out[NODE_ADDRESS_MAX], const char *cidr, uint32_t number);
-
-/* Whether an interface other than own_bridge has an address in the pods' network; says which. */
-bool node_network_taken(char interface[IFNAMSIZ], const char *pod_cidr, const char *own_bridge);
-
-/* A name for the bridge that no other node on this host has: at most 15 characters. */
-void node_bridge_name(char out[16], const char *data_dir);
 
 /* The pods of `katena demo` may come to any node. */
 void node_link_sample_image(const char *data_dir);
@@ -260,6 +249,8 @@ int node_start_runtime(struct node *node, struct err *err);
 void node_stop_runtime(struct node *node);
 int node_start_proxy(struct node *node, struct err *err);
 void node_stop_proxy(struct node *node);
+void node_start_netcheck(struct node *node);
+void node_stop_netcheck(struct node *node);
 void node_tunnel_start(struct node *node);
 void node_tunnel_stop(struct node *node);
 void node_start_sleep(struct node *node);

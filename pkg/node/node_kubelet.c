@@ -17,7 +17,6 @@
 #include "kubelet/metrics/metrics.h"
 #include "migration/migration.h"
 #include "node/node_processes.h"
-#include "proxy/wireguard.h"
 #include "replication/replication.h"
 #include "usage/sampler.h"
 #include "mirror/drbd.h"
@@ -35,17 +34,12 @@ static char *api_endpoint(const struct node *node)
 static json_t *network_annotations(const struct node *node)
 {
     const struct node_options *o = &node->options;
-    mem_auto char *link = node_link_of(node->ips);
-    mem_auto char *key = o->wireguard && node_own_network(node) ? wireguard_key_public(node->data_dir) : NULL;
-    json_t *ways =
-        node_own_network(node)
-            ? json_sprintf("%s" NETWORK_LINK_NODE_PORTS NETWORK_LINK_ALL_WAYS NETWORK_LINK_HOSTS "%s%s",
-                           link ?: NETWORK_LINK_NONE, key ? NETWORK_LINK_WIREGUARD : "", key ?: "")
-            : json_null();
+    mem_auto char *kubelet = mem_printf(",kubelet=%d", o->kubelet_port);
     json_t *ports = o->disabled & NODE_LOAD_BALANCER ? json_null()
                     : node->agent                    ? json_string("")
-                                                     : json_sprintf("api=%d,peers=%d", o->port, o->peer_port);
-    return json_pack("{s:o, s:o}", NETWORK_LINK, ways, NETWORK_BALANCER, ports);
+                                  : json_sprintf("api=%d,peers=%d%s", o->port, o->peer_port,
+                                                 o->kubelet_port ? kubelet : "");
+    return json_pack("{s:o}", NETWORK_BALANCER, ports);
 }
 
 static json_t *declared_features(const struct node *node)
@@ -126,7 +120,9 @@ int node_start_kubelet(struct node *node, struct err *err)
         .eviction = node->options.eviction,
         .unsafe_sysctls = node->options.unsafe_sysctls,
         .selinux = node->options.selinux,
-        .cluster_dns = *node->dns_address ? node->dns_address : node->options.cluster_dns,
+        .cluster_dns = node->options.cluster_dns
+                           ?: *node->dns_address ? node->dns_address
+                                                 : NULL,
         .seal_key = !node->containerd ? NULL
                     : node->agent     ? node->agent->key
                                       : node->seal_key};

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/ports.h"
 #include "blockstore/blockstore.h"
 #include "blockstore/dir.h"
 #include "helpers/network.h"
@@ -425,7 +426,7 @@ static int connect_chain(struct node *node, bool fresh, struct err *err)
 int node_join_network(struct node *node, struct err *err)
 {
     if (!node->options.peer_port)
-        node->options.peer_port = PEER_PORT;
+        node->options.peer_port = PORT_PEERS;
     int rc = restore_check_finished(node->options.data_dir, err) ?: node_open_directory(node, err);
     if (!rc)
         rc = node_agent_check_absent(node->data_dir, err);

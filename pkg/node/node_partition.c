@@ -32,8 +32,9 @@ int node_apply_partition_options(struct node *node, struct err *err)
     const char *policy = node->options.partition_policy, *witness = node->options.partition_witness;
     if (is_new_cluster(node->ledger)) {
         json_auto_t *settings =
-            json_pack("{s:s, s:s?, s:s, s:b, s:b}", "policy", policy ?: partition_policy_name(PARTITION_SAFE),
-                      "witness", witness, "consistency", "on", "committee", true, "agentLoadBalancers", true);
+            json_pack("{s:s, s:s?, s:s, s:b, s:b, s:b}", "policy",
+                      policy ?: partition_policy_name(PARTITION_SAFE), "witness", witness, "consistency",
+                      "on", "committee", true, "agentLoadBalancers", true, SETTING_INGRESS_FROM_PODS, true);
         return partition_config_update(node->ledger, PARTITION_SETTINGS, PARTITION_SETTINGS_NAME, settings,
                                        err);
     }

@@ -1,15 +1,21 @@
-/* Starts and stops the service proxy and the ingress proxy. */
+/* Starts and stops the service proxy, the network check and the ingress proxy. */
 #include "node/node_agent.h"
 
 #include "base/ip_lenient.h"
 #include "base/mem.h"
 #include "client/kube.h"
+#include "context/internal_object.h"
+#include "context/partition_config.h"
 #include "cri/containerd.h"
 #include "dns/dns.h"
+#include "dns/resolver.h"
 #include "helpers/network.h"
+#include "host/pod_bridge.h"
 #include "ingress/ingress.h"
 #include "ledger/readiness.h"
+#include "netcheck/netcheck.h"
 #include "node/node_vip.h"
+#include "proxy/host_settings.h"
 #include "validator/registry.h"
 
 #include <string.h>
@@ -55,11 +61,29 @@ json_t *node_peer_addresses(void *arg)
     return all;
 }
 
-static void restore_ports(void *arg)
+static json_t *repair_host_ports(void *arg, const json_t *last, bool may_have_rules)
 {
     const struct node *node = arg;
-    if (!node->options.container_runtime_endpoint)
-        containerd_restore_ports(node->data_dir);
+    return containerd_repair_ports(node->data_dir, node->pod_cidr, last, may_have_rules);
+}
+
+static json_t *pod_links(void *arg)
+{
+    const struct node *node = arg;
+    return containerd_pod_links(node->data_dir);
+}
+
+/* In a cluster that an earlier release has created, applications may trust the addresses of the nodes. */
+static uint32_t pod_network_user(void *arg)
+{
+    const struct node *node = arg;
+    json_auto_t *settings = node->agent
+                                ? uplink_state(node->agent->uplink)
+                                : internal_object_get(node->ledger, PARTITION_SETTINGS,
+                                                      PARTITION_SETTINGS_NAME, (uint8_t[TX_ID_SIZE]){0});
+    bool applies =
+        !(node->options.disabled & NODE_INGRESS) && json_bool_at(settings, SETTING_INGRESS_FROM_PODS);
+    return applies ? ingress_user() : 0;
 }
 
 /* Ways back came with this kind. */
@@ -73,6 +97,8 @@ static bool sends_back(void *arg, const char *name)
 int node_start_proxy(struct node *node, struct err *err)
 {
     bool leaves_services = node->options.disabled & NODE_SERVICE_PROXY;
+    bool own_bridge = node_own_network(node) && !node->options.container_runtime_endpoint;
+    pod_bridge_name(node->bridge, node->data_dir);
     struct proxy_options options = {.client = node->proxy_client,
                                     .node_name = node->name,
                                     .data_dir = node->data_dir,
@@ -89,7 +115,11 @@ int node_start_proxy(struct node *node, struct err *err)
                                     .dns_port = node->dns_port,
                                     .node_ips = node->ips,
                                     .policies = !(node->options.disabled & NODE_POLICY),
-                                    .rules_lost = restore_ports,
+                                    .bridge = own_bridge ? node->bridge : NULL,
+                                    .pod_mtu = host_pod_mtu(node->ips, node->cluster_cidr),
+                                    .repair_host_ports = own_bridge ? repair_host_ports : NULL,
+                                    .pod_links = pod_links,
+                                    .ingress_user = pod_network_user,
                                     .sends_back = sends_back,
                                     .api_ready = node_api_ready,
                                     .peer_addresses = node_peer_addresses,
@@ -106,6 +136,23 @@ int node_start_proxy(struct node *node, struct err *err)
 void node_stop_proxy(struct node *node)
 {
     proxy_stop(node->proxy);
+}
+
+void node_start_netcheck(struct node *node)
+{
+    mem_auto char *reservations = containerd_reservations(node->data_dir);
+    if (node->proxy)
+        node->netcheck =
+            netcheck_start(&(struct netcheck_options){.client = node_client(node, NULL, RIGHTS_OF_NODE),
+                                                      .proxy = node->proxy,
+                                                      .peers = node->neighbours,
+                                                      .cluster_domain = resolver_cluster_domain(),
+                                                      .reservations = reservations});
+}
+
+void node_stop_netcheck(struct node *node)
+{
+    netcheck_stop(node->netcheck);
 }
 
 void node_start_ingress(struct node *node)

@@ -5,6 +5,7 @@
 #include "cgroup/pod_cgroup.h"
 #include "cri/containerd.h"
 #include "cri/external.h"
+#include "host/pod_bridge.h"
 #include "kubelet/node/pod_network.h"
 #include "proxy/host_settings.h"
 #include "pki/rotation.h"
@@ -63,16 +64,35 @@ void node_end_runtime_ahead(struct node *node)
     node->ends_containerd = false;
 }
 
+/* Where the node's own interface is in it, the node starts, and reports the overlap (proxy/host_plan.h). */
+static int check_pod_cidr(const struct node *node, const char *bridge, struct err *err)
+{
+    host_state_auto struct host_state host;
+    struct ip_pair networks, own;
+    host_state_read(&host, &(struct err){0});
+    ip_pair_parse_networks(&networks, node_own_network(node));
+    ip_pair_parse(&own, node->ips);
+    const struct host_link *uplink = host_link_with(&host, &own.items[0]);
+    for (const struct host_ip *ip = host.addresses; ip < host.addresses + host.address_count; ip++) {
+        const struct ip *network = ip_pair_find(&networks, ip->address.family);
+        const struct host_link *link = host_link_at(&host, ip->interface);
+        if (network && ip_within(&ip->address, network) && link && link != uplink &&
+            strcmp(link->name, bridge) != 0)
+            return err_set(
+                err, ERR_CONFLICT,
+                "the pod CIDR %s is in use: interface %s has an address in it. Stop the other cluster, "
+                "or remove the interface",
+                node->pod_cidr, link->name);
+    }
+    return 0;
+}
+
 static int start_own_containerd(struct node *node, struct err *err)
 {
-    char bridge[16];
-    node_bridge_name(bridge, node->data_dir);
-    char interface[IFNAMSIZ];
-    if (node_network_taken(interface, node_own_network(node), bridge))
-        return err_set(err, ERR_CONFLICT,
-                       "the pod CIDR %s is in use: interface %s has an address in it. Choose another with "
-                       "--cluster-cidr, or remove the interface",
-                       node->pod_cidr, interface);
+    char bridge[IFNAMSIZ];
+    pod_bridge_name(bridge, node->data_dir);
+    if (check_pod_cidr(node, bridge, err))
+        return err->code;
     char *seal_key_file mem_auto = seal_key_path(node);
     const struct containerd_options options = containerd_wanted(node, bridge, seal_key_file);
     node->containerd_ahead = 0;

@@ -60,6 +60,7 @@ static const struct node_component rows[] = {
     {"policy", .part = NODE_POLICY, .k3s_name = "network-policy"},
     {"tunnel", SERVER, .part = NODE_TUNNEL, .serves_requests = true,
      .start = node_tunnel_start, .stop = node_tunnel_stop},
+    {"network-check", PODS, .start = node_start_netcheck, .stop = node_stop_netcheck},
     {"scale-to-zero", .start = node_start_sleep, .stop = node_stop_sleep},
     {"kubelet-client", PODS, .serves_requests = true,
      .start = node_start_kubelet_client, .stop = node_stop_kubelet_client},

@@ -10,6 +10,8 @@
 #include "base/mem.h"
 #include "client/agent_node.h"
 #include "codec/json.h"
+#include "context/internal_object.h"
+#include "context/partition_config.h"
 #include "context/pod_range_settings.h"
 #include "ledger/ledger.h"
 #include "validator/registry.h"
@@ -124,14 +126,17 @@ static json_t *describe_cluster(const struct agents *a)
     for (size_t i = 0; i < MIN(count, REGISTRY_MAX); i++)
         json_object_set_new(live, all[i].name, json_boolean(all[i].live || all[i].self));
     mem_auto char *ranges = pod_ranges_load(server->ledger, server->cluster_cidr);
+    json_auto_t *settings = internal_object_get(server->ledger, PARTITION_SETTINGS, PARTITION_SETTINGS_NAME,
+                                                (uint8_t[TX_ID_SIZE]){0});
     char chain[2 * TX_ID_SIZE + 1];
     hex_encode(chain, ledger_chain_id(server->ledger), TX_ID_SIZE);
-    return json_pack("{ss ss si ss ss ss ss so so so* so*}", "server", server->node_name, "chain", chain,
+    return json_pack("{ss ss si ss ss ss ss so so so* so* so*}", "server", server->node_name, "chain", chain,
                      "level", (int)ledger_level(server->ledger), "podRanges", ranges, "clusterCIDR",
                      server->cluster_cidr, "serviceCIDR", server->service_cidr, "clusterDomain",
                      server->cluster_domain, "live", live, "urls", a->options.server_urls(a->options.arg),
                      "pins", a->options.pins(a->options.arg), "wireguard",
-                     a->options.wireguard ? json_true() : NULL);
+                     a->options.wireguard ? json_true() : NULL, SETTING_INGRESS_FROM_PODS,
+                     json_bool_at(settings, SETTING_INGRESS_FROM_PODS) ? json_true() : NULL);
 }
 
 static void follow_members(struct agents *a)

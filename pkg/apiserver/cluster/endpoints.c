@@ -3,6 +3,7 @@
 
 #include "base/ip.h"
 #include "base/mem.h"
+#include "base/ports.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "request/local.h"
@@ -319,7 +320,7 @@ static int refresh_once(struct client *client, struct nodes *nodes, struct err *
 
 int endpoints_port(const struct api_server *server)
 {
-    return server->port > 0 ? server->port : 6443;
+    return server->port > 0 ? server->port : PORT_API;
 }
 
 /* An address that others can reach: an endpoint may not be a loopback address. */

@@ -13,6 +13,8 @@
 /* Resources of the group katena.io. */
 #define PARTITION_SETTINGS "partitionsettings"
 #define PARTITION_SETTINGS_NAME "current"
+/* A member of those settings, and of what agents are told: the ingress connects from the pod network. */
+#define SETTING_INGRESS_FROM_PODS "ingressFromPodNetwork"
 #define PARTITION_GATEWAYS "gateways"        /* by node */
 #define PARTITION_WITNESS_USES "witnessuses" /* by node */
 

@@ -8,6 +8,7 @@
 #include "codec/json.h"
 #include "diagnosis/core/baseline.h"
 #include "diagnosis/refusals.h"
+#include "health/problem.h"
 #include "health/survey.h"
 #include "helpers/pod_inspection.h"
 #include "http/extension.h"
@@ -63,6 +64,15 @@ static void add_usage(json_t *out, struct api_server *server, const char *node, 
     usage_result_free(&day.result);
 }
 
+static void add_network_fault(json_t *observed, struct api_server *server, const char *node)
+{
+    json_auto_t *question = json_object(), *answer = NULL;
+    peer_rpc_ask_json(api_peer_rpc(server), node, NETWORK_CHECK_SERVICE, question, 2 * PATIENCE_S, &answer,
+                      &(struct err){0});
+    if (json_str(answer, "message"))
+        problem_of_network(json_object_ensure(observed, "problems"), node, json_str(answer, "message"));
+}
+
 json_t *observations_of(struct api_server *server, const char *node, const char *namespace)
 {
     json_auto_t *question = json_pack("{ss}", "namespace", namespace), *pods = NULL, *names = NULL;
@@ -76,6 +86,8 @@ json_t *observations_of(struct api_server *server, const char *node, const char 
     json_t *all = json_pack("{s{} sO* sb sO*}", "node", "pods", pods, "skipped", !pods, "failedNames", names);
     add_usage(json_object_ensure(all, "pods"), server, node, USAGE_OF_PODS);
     add_usage(json_at(all, "node"), server, node, USAGE_OF_NODES);
+    if (!*namespace) /* only who diagnoses the cluster has the nodes test themselves */
+        add_network_fault(json_at(all, "node"), server, node);
     if (own)
         survey_node(server, json_object_ensure(json_at(all, "node"), "problems"));
     return all;

@@ -43,6 +43,7 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_NODE_CLONED] = "NodeCloned",
     [PROBLEM_CLUSTER_DIVERGED] = "ClusterDiverged",
     [PROBLEM_PATH_BROKEN] = "PathBroken",
+    [PROBLEM_NETWORK_FAULT] = "NetworkFault",
     [PROBLEM_LINK_NOT_METERED] = "LinkNotMetered",
     [PROBLEM_NODE_PRESSURE] = "NodePressure",
     [PROBLEM_DISK_FILLS] = "DiskFills",
@@ -183,6 +184,12 @@ json_t *problem_of_disk(json_t *problems, const char *node, const char *detail)
     return problem;
 }
 
+json_t *problem_of_network(json_t *problems, const char *node, const char *detail)
+{
+    return problem_add(problems, PROBLEM_NETWORK_FAULT, node, detail, "The network of node %s has a fault",
+                       node);
+}
+
 json_t *problem_of_clock(json_t *problems, const char *node, long long ahead_s)
 {
     mem_auto char *detail = mem_printf("It is %.0f s %s. katena goes by the cluster's time, but the pods "
@@ -218,6 +225,9 @@ static bool judge_node(json_t *problems, const json_t *node, int64_t now_us)
                               signs[i].what),
                   node);
     }
+    const char *network = condition_says(node, NETWORK_FAULT, "True");
+    if (network && condition_says(node, "Ready", "True")) /* a node that is away cannot take it back */
+        refer(problem_of_network(problems, kube_name(node), network), node);
     const char *clock = kube_annotation(node, AGENT_CLOCK);
     if (clock && kube_annotation(node, AGENT_SERVER))
         refer(problem_of_clock(problems, kube_name(node), strtoll(clock, NULL, 10)), node);

@@ -24,6 +24,7 @@ enum problem_reason {
     PROBLEM_NODE_CLONED,
     PROBLEM_CLUSTER_DIVERGED,
     PROBLEM_PATH_BROKEN,
+    PROBLEM_NETWORK_FAULT,
     PROBLEM_LINK_NOT_METERED,
     PROBLEM_NODE_PRESSURE,
     PROBLEM_DISK_FILLS,
@@ -81,7 +82,8 @@ json_t *problem_of_object(json_t *problems, enum problem_reason reason, const js
 
 /* Adds PROBLEM_DISK_FAILING, once however many signs there are. Returns it, borrowed. */
 json_t *problem_of_disk(json_t *problems, const char *node, const char *detail);
-/* Likewise PROBLEM_CLOCK_WRONG. */
+/* Likewise PROBLEM_NETWORK_FAULT and PROBLEM_CLOCK_WRONG. */
+json_t *problem_of_network(json_t *problems, const char *node, const char *detail);
 json_t *problem_of_clock(json_t *problems, const char *node, long long ahead_s);
 
 /* The resources that are looked at, up to one whose name is NULL. */

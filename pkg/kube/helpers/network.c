@@ -1,8 +1,13 @@
 /* See network.h. */
 #include "helpers/network.h"
 
+#include "base/ports.h"
+#include "client/kube.h"
 #include "codec/json.h"
+#include "codec/json_texts.h"
+#include "helpers/node_features.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 const struct client_resource kube_networkpolicies = {"networking.k8s.io", "v1", "networkpolicies"},
@@ -88,6 +93,41 @@ json_t *network_pod_ports(const json_t *pod)
         if (!strcmp(json_str_or_empty(container, "restartPolicy"), "Always"))
             json_array_extend(ports, json_object_get(container, "ports"));
     }
+    return ports;
+}
+
+/* Of "api=6443,peers=6444"; 0: it names none. */
+static int annotated_port(const json_t *items, const char *use)
+{
+    size_t len = strlen(use);
+    for (size_t i = 0; i < json_array_size(items); i++) {
+        const char *text = json_or_empty_(json_array_get(items, i));
+        long port = !strncmp(text, use, len) && text[len] == '=' ? strtol(text + len + 1, NULL, 10) : 0;
+        if (port > 0 && port <= UINT16_MAX)
+            return (int)port;
+    }
+    return 0;
+}
+
+/* An agent may not name ports, or it could take any from the Services at an address that it shares. So only
+ * the default port of its kubelet counts. */
+json_t *network_node_ports(const json_t *node)
+{
+    json_auto_t *items = network_split(kube_annotation(node, NETWORK_BALANCER));
+    bool usual = json_int_or(0, node, "status", "daemonEndpoints", "kubeletEndpoint", "Port") == PORT_KUBELET;
+    const struct ports_node runs = {
+        .api = annotated_port(items, "api"),
+        .peers = annotated_port(items, "peers"),
+        .kubelet = usual ? PORT_KUBELET : annotated_port(items, "kubelet"),
+        .wireguard = strstr(kube_annotation(node, NETWORK_LINK) ?: "", NETWORK_LINK_WIREGUARD),
+        .mirrors = json_has_text(json_at(node, "status", "declaredFeatures"), NEEDS_MIRRORS)};
+    struct port_use rows[PORTS_MAX];
+    size_t count = ports_of(rows, &runs);
+    json_t *ports = json_array();
+    for (size_t i = 0; i < count; i++)
+        if (rows[i].flags & PORT_RESERVED)
+            json_array_append_new(ports, json_pack("{ss ss si}", "use", rows[i].name, "protocol",
+                                                   rows[i].protocol, "port", rows[i].first));
     return ports;
 }
 

@@ -9,7 +9,7 @@
 #include "client/client.h"
 
 /* Of a Node that takes traffic for Services of type LoadBalancer: the TCP ports that it needs itself, each
- * with what for, as "api=6443,peers=6444". */
+ * with what for, as "api=6443,peers=6444,kubelet=10250". */
 #define NETWORK_BALANCER "katena.io/load-balancer"
 /* Of a Node whose ingress listens: where, as "80,443". */
 #define NETWORK_INGRESS_PORTS "katena.io/ingress-ports"
@@ -38,6 +38,8 @@
 /* The label of a Service that only one proxy serves, and the nodes' name in it. */
 #define NETWORK_PROXY_NAME "service.kubernetes.io/service-proxy-name"
 #define NETWORK_OWN_PROXY "katena"
+/* The condition of a Node whose network has a fault, or has had one (netcheck/netcheck.h). */
+#define NETWORK_FAULT "NetworkFault"
 /* The condition of a Service whose load balancer the nodes are. */
 #define NETWORK_BALANCED "katena.io/Balanced"
 
@@ -67,6 +69,10 @@ bool network_endpoint_serves(const json_t *endpoint);
 
 /* The ports of a pod's containers and sidecars, in a new array. */
 json_t *network_pod_ports(const json_t *pod);
+
+/* The ports that a Node shows to be reserved (base/ports.h), besides those of its ingress and those that all
+ * nodes reserve: a new array of {use, protocol, port}. */
+json_t *network_node_ports(const json_t *node);
 
 /* The texts between commas, in a new array; list may be NULL. */
 json_t *network_split(const char *list);

@@ -16,5 +16,7 @@
 #define POD_INSPECTION_SERVICE "pod-inspection"
 /* The same for the DNS server of a node: its log of dns/failed_names.h. */
 #define FAILED_NAMES_SERVICE "failed-names"
+/* The same for a self-test of the node's network: the result of netcheck_ask. */
+#define NETWORK_CHECK_SERVICE "network-check"
 
 #endif

@@ -68,8 +68,6 @@
  * of exports. */
 #define STORAGE_SHARED "katena.io/shared"
 #define STORAGE_SHARE "katena.io/share"
-#define STORAGE_SHARE_PORT_FIRST 20490
-#define STORAGE_SHARE_PORT_LAST 20745
 #define STORAGE_SNAPSHOT_GROUP "katena.io"
 /* The provisioner of classes whose volumes only users make. */
 #define STORAGE_NONE "kubernetes.io/no-provisioner"

@@ -1,4 +1,5 @@
 /* See address.h. */
+#include "base/ports.h"
 #include "peer/address.h"
 
 #include <stdio.h>
@@ -37,7 +38,7 @@ static bool parse_port(int *out, const char *text)
 
 bool address_parse(struct address *out, const char *text)
 {
-    *out = (struct address){.port = PEER_PORT};
+    *out = (struct address){.port = PORT_PEERS};
     const char *rest;
     if (text[0] == '[') {
         const char *end = strchr(text, ']');

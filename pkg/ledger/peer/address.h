@@ -1,7 +1,8 @@
-/* HOST:PORT strings (pure). IPv6 hosts are in brackets; the default port is PEER_PORT. */
+/* HOST:PORT strings (pure). IPv6 hosts are in brackets; the default port is PORT_PEERS. */
 #ifndef KATENA_PEER_ADDRESS_H
 #define KATENA_PEER_ADDRESS_H
 
+#include "base/ports.h"
 #include "peer/peer.h"
 
 #include <stdbool.h>

@@ -41,7 +41,6 @@
 #define PEER_NAME_MAX 254
 #define PEER_ADDRESS_MAX 272
 #define PEER_FRAME_MAX (33u << 20)
-#define PEER_PORT 6444
 
 enum peer_channel {
     PEER_CHANNEL_CONTROL = 0,

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/multicast.h"
+#include "base/ports.h"
 #include "base/rand.h"
 #include "peer/beacon.h"
 #include "sandbox/helper.h"
@@ -123,7 +124,7 @@ static void call(struct search *search)
 
 static struct search *search_begin(struct peers *peers, int64_t now_us)
 {
-    static const struct multicast_group group = {{"239.255.64.44", "ff12::6444"}, PEER_PORT, 1, NULL};
+    static const struct multicast_group group = {{"239.255.64.44", "ff12::6444"}, PORT_PEERS, 1, NULL};
     struct search *search = mem_alloc(sizeof(*search));
     *search = (struct search){.peers = peers,
                               .parser.command = PEER_BEACON_COMMAND,

@@ -2,6 +2,7 @@
 #include "dns/dns_sockets.h"
 
 #include "base/fnv.h"
+#include "base/ports.h"
 #include "dns/dns_internal.h"
 
 #include <errno.h>
@@ -9,9 +10,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define PORT_FIRST 20000 /* below the ports of Services and of outgoing connections */
-#define PORT_COUNT 10000
-#define PORT_TRIES 100
+#define PORT_COUNT (PORT_DNS_LAST - PORT_DNS_FIRST + 1)
+#define PORT_TRIES 400 /* more than are reserved */
 #define BACKLOG 64
 
 /* Of the family of the cluster's DNS address alone: the rules keep strangers away only there. */
@@ -38,8 +38,8 @@ static int open_socket(const char *served, int type, int port)
     return -1;
 }
 
-/* Takes a socket for datagrams, and opens one for streams at the same port; 0: it is taken, or errno says
- * what else is wrong. */
+/* Takes a socket for datagrams, and opens one for streams at the same port; 0: it is taken or reserved, or
+ * errno says what else is wrong. */
 static int listen_beside(int out[CHANNEL_SOCKETS], const char *served, int datagrams)
 {
     union dns_socket_address address = {.six.sin6_port = 0};
@@ -47,7 +47,7 @@ static int listen_beside(int out[CHANNEL_SOCKETS], const char *served, int datag
     bool bound = datagrams >= 0 && !getsockname(datagrams, &address.any, &size);
     int port = bound ? ntohs(address.six.sin6_port) : 0;
     out[0] = datagrams;
-    out[1] = port ? open_socket(served, SOCK_STREAM, port) : -1;
+    out[1] = port && !ports_always_reserved("tcp", port) ? open_socket(served, SOCK_STREAM, port) : -1;
     if (out[1] < 0 && datagrams >= 0)
         close(datagrams);
     return out[1] < 0 ? 0 : port;
@@ -65,7 +65,7 @@ int dns_sockets_open(int out[CHANNEL_SOCKETS], const struct dns_options *o, stru
     uint32_t h = fnv32(o->data_dir, strlen(o->data_dir));
     int port = o->datagrams_fd ? listen_beside(out, o->address, o->datagrams_fd) : 0;
     for (uint32_t i = 0; !port && i < PORT_TRIES; i++)
-        port = dns_sockets_open_at(out, o->address, PORT_FIRST + (int)((h + i) % PORT_COUNT));
+        port = dns_sockets_open_at(out, o->address, PORT_DNS_FIRST + (int)((h + i) % PORT_COUNT));
     if (!port)
         err_set_errno(err, "cannot listen for DNS queries from pods");
     return port;

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/multicast.h"
+#include "base/ports.h"
 #include "dns/message.h"
 #include "dns/name.h"
 #include "sandbox/helper.h"
@@ -13,7 +14,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define MDNS_PORT 5353
 #define TURN_MAX 32 /* datagrams, before the owner has its thread back */
 #define TURN_US 1000000
 #define AGAIN_US 900000 /* between two answers to a whole link */
@@ -47,7 +47,7 @@ static void take_only_questions(int fd)
 struct mdns *mdns_open(const char *name, const char *bind_address)
 {
     static const struct multicast_group group = {
-        {"224.0.0.251", "ff02::fb"}, MDNS_PORT, 255, take_only_questions};
+        {"224.0.0.251", "ff02::fb"}, PORT_MDNS, 255, take_only_questions};
     struct mdns *mdns = mem_alloc(sizeof(*mdns));
     *mdns = (struct mdns){.name = name, .bind_address = bind_address};
     multicast_open(&mdns->multicast, &group);
@@ -107,7 +107,7 @@ static void answer(struct mdns *mdns, struct sandbox_helper *helper, const struc
 {
     buf_auto struct buf reply = BUF_INIT;
     int64_t *quiet_until_us = &mdns->quiet_until_us[in->link - mdns->multicast.links];
-    bool plain = ntohs(in->from.four.sin_port) != MDNS_PORT;
+    bool plain = ntohs(in->from.four.sin_port) != PORT_MDNS;
     struct err err;
     if (!mdns_mentions(mdns->name, in->bytes, in->len) || (!plain && clock_mono_us() < *quiet_until_us))
         return;

@@ -136,12 +136,12 @@ static int update(struct pass *p, const struct haproxy_setup *setup, struct err 
 }
 
 /* Debian's package creates it; the portable installation does not. */
-static bool has_haproxy_user(void)
+uint32_t ingress_user(void)
 {
     struct passwd entry, *found = NULL;
     char strings[1024];
     getpwnam_r("haproxy", &entry, strings, sizeof(strings), &found);
-    return found != NULL;
+    return found ? found->pw_uid : INGRESS_NOBODY;
 }
 
 /* The ports that the plan needs, as far as they are free. */
@@ -180,7 +180,7 @@ static int carry(struct pass *p, struct err *err)
     if (!in->disabled && !in->for_agents)
         choose_ports(p, &setup.ports);
     const bool is_wanted = setup.ports.http || setup.ports.https || *setup.ports.gateways;
-    setup.as_nobody = is_wanted && !has_haproxy_user();
+    setup.as_nobody = is_wanted && ingress_user() == INGRESS_NOBODY;
     if (!is_wanted)
         p->running = (struct haproxy_info){.pid = 0};
     if (!p->running.pid) /* also one that cannot be asked, as after a crash in the middle of its start */

@@ -33,6 +33,10 @@ struct ingress *ingress_start(const struct ingress_options *options);
 void ingress_set_virtual_ips(struct ingress *ingress, const json_t *addresses);
 void ingress_stop(struct ingress *ingress); /* haproxy goes on; NULL is fine */
 
+/* The user as which haproxy runs: the host's user haproxy, or else nobody. Any thread. */
+#define INGRESS_NOBODY 65534
+uint32_t ingress_user(void);
+
 /* Ends the haproxy of a stopped node, and removes its files. */
 void ingress_cleanup(const char *data_dir);
 

@@ -3,11 +3,9 @@
 
 #include "base/buf.h"
 #include "base/ip.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
 #include "object/pod_ranges.h"
-#include "object/storage.h"
 #include "proxy/nft.h"
 #include "proxy/nft_foreign.h"
 
@@ -22,85 +20,97 @@ static bool network_for(char out[IP_TEXT_MAX], const char *table_family, enum ip
            pod_range_print(out, range, family);
 }
 
-static void put_port(struct buf *out, const char *start, const char *cidr, const char *protocol, int port)
+/* Only what iptables-nft can say, too: it refuses to read a table with anything else. */
+static void put_rule(struct buf *out, const json_t *rule, const char *ip)
 {
-    if (port)
-        buf_printf(out, "%s saddr %s %s dport %d accept\n", start, cidr, protocol, port);
+    if (json_at(rule, "source"))
+        buf_printf(out, " %s saddr %s", ip, json_str(rule, "source"));
+    if (json_at(rule, "destination"))
+        buf_printf(out, " %s daddr %s", ip, json_str(rule, "destination"));
+    if (json_at(rule, "interface"))
+        buf_printf(out, " iifname %s", json_str(rule, "interface"));
+    if (json_at(rule, "port"))
+        buf_printf(out, " %s dport %d", json_str(rule, "protocol"), (int)json_int_or(0, rule, "port"));
+    buf_printf(out, " %s\n", json_str(rule, "verdict"));
 }
 
-/* What the chain says. Only what iptables-nft can say, too: it refuses to read a table with anything else. */
-static void put_range(struct buf *out, const struct ip_pair *range, const char *table_family,
-                      const char *table, const char *name, const struct firewall_hook *hook,
-                      const struct firewall_options *options)
+/* Returns the number of its rules. */
+static size_t put_chain(struct buf *out, const char *table_family, const char *table, const char *name,
+                        const struct firewall_hook *hook, const struct firewall_options *options)
 {
-    char cidr[IP_TEXT_MAX];
-    for (enum ip_family family = IP_V4; family <= IP_V6; family++) {
-        if (!network_for(cidr, table_family, family, range))
-            continue;
-        mem_auto char *start = mem_printf("add rule %s %s %s", table, name, family == IP_V6 ? "ip6" : "ip");
-        if (!strcmp(hook->hook, "forward")) {
-            buf_printf(out, "%s saddr %s accept\n%s daddr %s accept\n", start, cidr, start, cidr);
-            continue;
-        }
-        put_port(out, start, cidr, "tcp", options->api_port);
-        put_port(out, start, cidr, "tcp", options->kubelet_port);
-        put_port(out, start, cidr, "udp", options->dns_port);
-        put_port(out, start, cidr, "tcp", options->dns_port);
-    }
-}
-
-static void put_chain(struct buf *out, const char *table_family, const char *table, const char *name,
-                      const struct firewall_hook *hook, const struct firewall_options *options)
-{
-    struct pod_ranges ranges;
-    pod_ranges_parse(&ranges, options->cluster_cidr);
+    size_t count = 0;
     buf_printf(out, "add chain %s %s\nflush chain %s %s\n", table, name, table, name);
-    for (size_t i = 0; i < ranges.count; i++)
-        put_range(out, &ranges.items[i], table_family, table, name, hook, options);
-    if (!strcmp(hook->hook, "input") && strcmp(table_family, "ip6") != 0)
-        buf_printf(out, "add rule %s %s iifname " STORAGE_MIRROR_DEVICE " accept\n", table, name);
+    for (enum ip_family family = IP_V4; family <= IP_V6; family++) {
+        const char *ip = family == IP_V6 ? "ip6" : "ip";
+        bool applies = !strcmp(table_family, "inet") || !strcmp(table_family, ip);
+        json_auto_t *rules = applies ? firewall_chain_rules(options, hook, family) : NULL;
+        for (size_t i = 0; i < json_array_size(rules); i++, count++) {
+            buf_printf(out, "add rule %s %s", table, name);
+            put_rule(out, json_array_get(rules, i), ip);
+        }
+    }
+    return count;
+}
+
+static void put_step(struct buf *out, const char *table, const json_t *step, const char *own)
+{
+    const char *chain = json_str_or_empty(step, "chain");
+    long long rule = json_int_or(0, step, "rule");
+    if (json_bool_at(step, "remove"))
+        buf_printf(out, "delete rule %s %s handle %lld\n", table, chain, rule);
+    else if (rule)
+        buf_printf(out, "insert rule %s %s handle %lld jump %s\n", table, chain, rule, own);
+    else
+        buf_printf(out, "add rule %s %s jump %s\n", table, chain, own);
+}
+
+static bool shares_table(const json_t *chain, const json_t *all)
+{
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const json_t *other = json_at(json_array_get(all, i), "chain");
+        if (other != chain && json_equal(json_at(other, "family"), json_at(chain, "family")) &&
+            json_equal(json_at(other, "table"), json_at(chain, "table")) &&
+            json_equal(json_at(other, "hook"), json_at(chain, "hook")))
+            return true;
+    }
+    return false;
 }
 
 /* firewalld refuses by interface, too, so there the jump comes first of all, as its zone for trusted sources
  * would. */
-static void put_jump(struct buf *out, const char *table, const char *base, const struct firewall_place *place,
-                     const char *own)
+static struct firewall_base base_of(const json_t *chain, const json_t *all)
 {
-    if (!strcmp(table, "inet firewalld"))
-        buf_printf(out, "insert rule %s %s jump %s\n", table, base, own);
-    else if (place->rule)
-        buf_printf(out, "insert rule %s %s handle %lld jump %s\n", table, place->chain, place->rule, own);
-    else
-        buf_printf(out, "add rule %s %s jump %s\n", table, place->chain, own);
+    return (struct firewall_base){.chain = json_str_or_empty(chain, "name"),
+                                  .policy_drops = !strcmp(json_str_or_empty(chain, "policy"), "drop"),
+                                  .jumps_first = !strcmp(json_str_or_empty(chain, "table"), "firewalld"),
+                                  .shares_table = shares_table(chain, all)};
 }
 
-/* A base chain of another table: opens the way through it. */
-static int open_chain(const json_t *chain, const struct firewall_hook *hook,
-                      const struct firewall_options *options, struct err *err)
+/* For a base chain of another table, which is one of `all`. */
+static int open_chain(const json_t *chain, const json_t *all, const struct firewall_hook *hook,
+                      const struct firewall_options *options, struct repairs *repairs, struct err *err)
 {
-    const char *family = json_str_or_empty(chain, "family"), *name = json_str_or_empty(chain, "table"),
-               *base = json_str_or_empty(chain, "name");
-    struct buf table buf_auto = BUF_INIT;
-    struct buf commands buf_auto = BUF_INIT;
+    const char *family = json_str_or_empty(chain, "family"), *name = json_str_or_empty(chain, "table");
+    const struct firewall_base base = base_of(chain, all);
+    buf_auto struct buf commands = BUF_INIT;
     char own[FIREWALL_CHAIN_MAX];
-    struct firewall_place place;
     json_auto_t *rules = NULL;
     int rc = nft_foreign_rules(&rules, family, name, err);
     if (rc)
         return rc;
     firewall_chain_name(own, options->table, hook);
-    buf_printf(&table, "%s %s", family, name);
-    bool closed =
-        firewall_find(&place, rules, base, !strcmp(json_str_or_empty(chain, "policy"), "drop"), own);
-    if (closed || (options->renew && json_object_get(rules, own)))
-        put_chain(&commands, family, buf_str(&table), own, hook, options);
-    if (closed)
-        put_jump(&commands, buf_str(&table), base, &place, own);
-    if (commands.len)
-        rc = nft_run(buf_str(&commands), err);
-    if (closed && !rc)
-        log_info("proxy", "the table \"%s\" of the host's firewall now allows pod traffic (chain %s)",
-                 buf_str(&table), own);
+    mem_auto char *table = mem_printf("%s %s", family, name);
+    json_auto_t *steps = firewall_plan(rules, &base, own);
+    size_t count = put_chain(&commands, family, table, own, hook, options);
+    bool in_use = firewall_has_jump(rules, own);
+    bool damaged = in_use && !options->renew && json_array_size(json_at(rules, own)) != count;
+    if (!json_array_size(steps) && !damaged && !(in_use && options->renew))
+        return 0;
+    for (size_t i = 0; i < json_array_size(steps); i++)
+        put_step(&commands, table, json_array_get(steps, i), own);
+    rc = nft_run(buf_str(&commands), err);
+    if (!rc && (damaged || json_array_size(steps)))
+        repairs_note(repairs, 0, "the chain %s in the firewall's table \"%s\"", own, table);
     return rc;
 }
 
@@ -119,7 +129,7 @@ static bool is_foreign(const json_t *chain, const struct firewall_hook *hook,
            !nft_table_is_own(json_str_or_empty(chain, "table"));
 }
 
-int firewall_open(const struct firewall_options *options, struct err *err)
+int firewall_open(const struct firewall_options *options, struct repairs *repairs, struct err *err)
 {
     json_auto_t *chains = NULL;
     int rc = nft_list(&chains, "list chains", err);
@@ -130,10 +140,10 @@ int firewall_open(const struct firewall_options *options, struct err *err)
         const json_t *chain = json_object_get(item, "chain");
         for (size_t k = 0; k < 2; k++)
             if (chain && is_foreign(chain, &firewall_hooks[k], options) &&
-                open_chain(chain, &firewall_hooks[k], options, err))
+                open_chain(chain, chains, &firewall_hooks[k], options, repairs, err))
                 rc = err->code;
     }
-    return rc ? rc : firewall_legacy_open(options, err);
+    return firewall_legacy_open(options, repairs, rc ? &(struct err){0} : err) ?: rc;
 }
 
 /* The rules that lead to one of our chains, then the chain itself. */

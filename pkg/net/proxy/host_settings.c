@@ -1,13 +1,13 @@
 /* See host_settings.h. */
 #include "proxy/host_settings.h"
 
-#include "base/log.h"
-#include "base/host_ip.h"
 #include "base/mem.h"
 #include "base/subprocess.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
+#include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <net/ethernet.h>
 #include <netdb.h>
@@ -54,39 +54,6 @@ const char *host_interface(const struct ifaddrs *all, const struct ip *address)
     return NULL;
 }
 
-json_t *host_addresses(void)
-{
-    json_t *addresses = json_array();
-    struct ifaddrs *all;
-    struct ip ip;
-    char text[IP_TEXT_MAX];
-    if (getifaddrs(&all))
-        return addresses;
-    for (const struct ifaddrs *i = all; i; i = i->ifa_next)
-        if (ip_from_socket(&ip, i->ifa_addr) && !host_ip_is_floating(i))
-            json_array_append_new(addresses, json_string(ip_print(text, &ip)));
-    freeifaddrs(all);
-    return addresses;
-}
-
-bool host_find_address(struct ip *address)
-{
-    struct ifaddrs *all;
-    struct ip link_local, other;
-    if (getifaddrs(&all))
-        return false;
-    ip_parse_network(&link_local, address->family == IP_V6 ? "fe80::/10" : "169.254.0.0/16");
-    bool found = host_interface(all, address) != NULL;
-    for (const struct ifaddrs *i = all; i && !found; i = i->ifa_next) {
-        found = !(i->ifa_flags & IFF_LOOPBACK) && ip_from_socket(&other, i->ifa_addr) &&
-                other.family == address->family && !ip_within(&other, &link_local);
-        if (found)
-            *address = other;
-    }
-    freeifaddrs(all);
-    return found;
-}
-
 static void load_module(const char *name)
 {
     struct err err;
@@ -96,13 +63,21 @@ static void load_module(const char *name)
         subprocess_run(&(struct subprocess_call){.argv = argv, .timeout_us = MODULE_US}, NULL, &err);
 }
 
-bool host_filter_bridges(enum ip_family family)
+static const char *const bridge_filters[IP_FAMILIES] = {SETTINGS "bridge/bridge-nf-call-iptables",
+                                                        SETTINGS "bridge/bridge-nf-call-ip6tables"};
+
+void host_load_modules(void)
 {
-    const char *path = family == IP_V6 ? SETTINGS "bridge/bridge-nf-call-ip6tables"
-                                       : SETTINGS "bridge/bridge-nf-call-iptables";
-    if (access(path, F_OK) != 0)
+    if (access(bridge_filters[IP_V4], F_OK) != 0)
         load_module("br_netfilter");
-    return is_on(path) || write_setting(path, '1');
+    if (access(CONNTRACK "max", F_OK) != 0)
+        load_module("nf_conntrack");
+}
+
+bool host_filters_bridges(const bool families[IP_FAMILIES])
+{
+    return (!families[IP_V4] || is_on(bridge_filters[IP_V4])) &&
+           (!families[IP_V6] || is_on(bridge_filters[IP_V6]));
 }
 
 /* Sets a number that is between these two, both included. */
@@ -114,8 +89,8 @@ static void replace_number(const char *path, long from, long to, long value)
         return;
     long old = read(fd, text, sizeof(text) - 1) > 0 ? strtol(text, NULL, 10) : -1;
     int len = snprintf(text, sizeof(text), "%ld", value);
-    if (old >= from && old <= to && pwrite(fd, text, (size_t)len, 0) != len)
-        log_warn("proxy", "%s cannot be set", path);
+    if (old >= from && old <= to)
+        (void)!pwrite(fd, text, (size_t)len, 0);
     close(fd);
 }
 
@@ -125,10 +100,10 @@ static bool in_initial_network(void)
     return access(SETTINGS "core/netdev_max_backlog", F_OK) == 0;
 }
 
-void host_tune_conntrack(void)
+/* The values of kube-proxy. A timeout that somebody has chosen stays. The table is only ever enlarged, and
+ * only from the host's own network namespace, since its size is that of all. */
+static void tune_conntrack(void)
 {
-    if (access(CONNTRACK "max", F_OK) != 0)
-        load_module("nf_conntrack");
     replace_number(CONNTRACK "tcp_timeout_close_wait", 60, 60, 3600);
     replace_number(CONNTRACK "tcp_timeout_established", 432000, 432000, 86400);
     if (!in_initial_network())
@@ -189,58 +164,101 @@ int host_pod_mtu(const char *addresses, const char *pod_cidr)
     return mtu == ETHERMTU ? 0 : mtu < least ? least : mtu;
 }
 
-/* The path of a setting of the interface with an address; NULL: there is none. */
-static char *setting_at(const struct ip *address, const char *name)
+/* ---- settings that are on or off ---- */
+
+/* Returns whether it has changed the setting. */
+static bool turn_on(const char *path, bool essential, struct repairs *repairs)
 {
-    struct ifaddrs *all;
-    if (getifaddrs(&all))
-        return NULL;
-    const char *interface = host_interface(all, address),
-               *family = address->family == IP_V6 ? "ipv6" : "ipv4";
-    char *path = interface ? mem_printf(SETTINGS "%s/conf/%s/%s", family, interface, name) : NULL;
-    freeifaddrs(all);
-    return path;
+    if (is_on(path))
+        return false;
+    int error = write_setting(path, '1') ? 0 : errno;
+    if (!error || (essential && error != ENOENT))
+        repairs_note(repairs, error, "%s", path);
+    return !error;
 }
 
-void host_keep_routers(const struct ip *address)
+static void turn_on_at(const char *interface, const char *name, struct repairs *repairs)
 {
-    mem_auto char *listens = setting_at(address, "accept_ra"), *forwards = setting_at(address, "forwarding");
-    if (listens && forwards && is_on(listens) && !is_on(forwards))
-        write_setting(listens, '2');
+    mem_auto char *path = mem_printf(SETTINGS "ipv4/conf/%s/%s", interface, name);
+    turn_on(path, false, repairs);
 }
 
-bool host_enable_forwarding(enum ip_family family)
+/* With accept_ra=1, an interface ignores routers while it forwards. That is left alone only where it was so
+ * before, and the host has a default route without them. */
+static void keep_routers(const struct host_link *link, const struct host_state *host, struct repairs *repairs)
 {
-    const char *path = family == IP_V6 ? SETTINGS "ipv6/conf/all/forwarding" : SETTINGS "ipv4/ip_forward";
-    return is_on(path) || write_setting(path, '1');
+    const struct host_route *route = host_default_route(host, IP_V6);
+    mem_auto char *listens = mem_printf(SETTINGS "ipv6/conf/%s/accept_ra", link->name);
+    mem_auto char *forwards = mem_printf(SETTINGS "ipv6/conf/%s/forwarding", link->name);
+    bool is_static = route && route->protocol != RTPROT_RA;
+    if (is_on(listens) && !(is_static && is_on(forwards)) && write_setting(listens, '2'))
+        repairs_note(repairs, 0, "%s", listens);
 }
 
-void host_trust_ways_back(const struct ip *address)
+/* On the interfaces of the node's addresses and of an advertised route. Until the node has an address, any
+ * Ethernet interface may be the one. */
+static void keep_all_routers(const struct ip_pair *own, const struct host_state *host,
+                             struct repairs *repairs)
 {
-    mem_auto char *path = setting_at(address, "src_valid_mark");
-    if (path)
-        write_setting(path, '1');
+    const struct host_link *first = own->count ? host_link_with(host, &own->items[0]) : NULL;
+    const struct host_link *second = own->count > 1 ? host_link_with(host, &own->items[1]) : NULL;
+    const struct host_route *route = host_default_route(host, IP_V6);
+    for (const struct host_link *link = host->links; link < host->links + host->link_count; link++) {
+        bool may_be = first && first->loopback && *link->mac && !link->master && !link->bridge &&
+                      !host_link_is_for_pods(link);
+        bool advertised = route && route->protocol == RTPROT_RA && route->interface == link->index;
+        if (!link->loopback && (link == first || link == second || may_be || advertised))
+            keep_routers(link, host, repairs);
+    }
+}
+
+/* The note in the data directory says that it was off, so that the cleanup turns it off again. */
+static void open_loopback(const char *data_dir, struct repairs *repairs)
+{
+    mem_auto char *note = mem_printf("%s/route_localnet", data_dir);
+    int fd = turn_on(LOOPBACK, false, repairs) ? open(note, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
+    if (fd >= 0)
+        close(fd);
+}
+
+static void apply_ipv4(const struct host_settings *wanted, const struct host_link *link,
+                       struct repairs *repairs)
+{
+    turn_on(SETTINGS "ipv4/ip_forward", true, repairs);
+    if (link && !link->loopback)
+        turn_on_at(link->name, "forwarding", repairs);
+    if (wanted->bridge)
+        turn_on_at(wanted->bridge, "forwarding", repairs);
+    if (link && wanted->ways_back)
+        turn_on_at(link->name, "src_valid_mark", repairs);
+    if (wanted->loopback_dir)
+        open_loopback(wanted->loopback_dir, repairs);
+}
+
+void host_settings_apply(const struct host_settings *wanted, const struct host_state *host,
+                         struct repairs *repairs)
+{
+    struct ip_pair own;
+    ip_pair_parse(&own, wanted->node_ips);
+    const struct ip *four = ip_pair_find(&own, IP_V4);
+    for (enum ip_family family = IP_V4; family <= IP_V6; family++)
+        if (wanted->families[family])
+            turn_on(bridge_filters[family], false, repairs);
+    if (wanted->families[IP_V4])
+        apply_ipv4(wanted, four ? host_link_with(host, four) : NULL, repairs);
+    if (wanted->families[IP_V6]) {
+        keep_all_routers(&own, host, repairs);
+        turn_on(SETTINGS "ipv6/conf/all/forwarding", true, repairs);
+    }
+    if (wanted->reflects_marks)
+        turn_on(SETTINGS "ipv6/fwmark_reflect", false, repairs);
+    tune_conntrack();
 }
 
 void host_trust_ways_back_at(const char *interface)
 {
     mem_auto char *path = mem_printf(SETTINGS "ipv4/conf/%s/src_valid_mark", interface);
     write_setting(path, '1');
-}
-
-void host_reflect_marks(void)
-{
-    write_setting(SETTINGS "ipv6/fwmark_reflect", '1');
-}
-
-void host_open_loopback(const char *data_dir)
-{
-    mem_auto char *note = mem_printf("%s/route_localnet", data_dir);
-    if (is_on(LOOPBACK) || !write_setting(LOOPBACK, '1'))
-        return;
-    int fd = open(note, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    if (fd >= 0)
-        close(fd);
 }
 
 void host_close_loopback(const char *data_dir)

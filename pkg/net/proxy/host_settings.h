@@ -1,60 +1,49 @@
 /*
  * The host's kernel settings (sysctls) and interface data that the proxy needs besides rules and routes. A
- * setting that the process is not allowed to change stays as it is.
+ * setting that the process is not allowed to change stays as it is. Does I/O; any thread.
  */
 #ifndef KATENA_PROXY_HOST_SETTINGS_H
 #define KATENA_PROXY_HOST_SETTINGS_H
 
-#include "base/ip.h"
-
-#include <jansson.h>
+#include "host/host_state.h"
+#include "host/repairs.h"
 
 struct ifaddrs;
 
 /* The name of the interface among all that has an address; NULL: none has. */
 const char *host_interface(const struct ifaddrs *all, const struct ip *address);
-/* The addresses of all interfaces, without floating ones, as a new array. */
-json_t *host_addresses(void);
-/* Replaces an address that is not this host's, such as its router's, by one that is. False: there is none. */
-bool host_find_address(struct ip *address);
-
-/* Has packets between two ports of a bridge pass the tables of a family (br_netfilter); false: they do not.
- */
-bool host_filter_bridges(enum ip_family family);
-
-/* Gives connection tracking the values of kube-proxy. A connection that one side has closed is kept for an
- * hour, so that a late answer still finds its way through a Service, and a silent one for a day; a timeout
- * that somebody has chosen stays. The table is only ever enlarged, and only from the host's own network
- * namespace, since its size is that of all. */
-void host_tune_conntrack(void);
 
 /* The MTU for pods: the smallest of the interfaces with these addresses (one, or two with a comma), and of
  * the default routes of their families, but no less than the pods' networks need. 0: none is below
  * Ethernet's. */
 int host_pod_mtu(const char *addresses, const char *pod_cidr);
 
-/* An interface stops listening to routers of IPv6 once the host forwards, and the default route ends some
- * minutes later. Has the one with this address go on listening, if it does. */
-void host_keep_routers(const struct ip *address);
+/* Loads the modules that have some of the settings, if they are missing. */
+void host_load_modules(void);
 
-/* Turns on IP forwarding for a family, after host_keep_routers; false: it stays off. The CNI plugin would do
- * that only with the first pod, but a node without pods also passes traffic on to the pods of others. */
-bool host_enable_forwarding(enum ip_family family);
+/* What the plan needs. docs/internals/host-network.md#kernel-settings has the reason for each setting. */
+struct host_settings {
+    const bool *families; /* of the cluster, by enum ip_family */
+    const char *node_ips;
+    const char *bridge;  /* NULL: it is not the node's */
+    bool ways_back;      /* replies of IPv4 are routed by their marks (routes.h) */
+    bool reflects_marks; /* so are a host's own datagrams of IPv6 (host_endpoints.h) */
+    /* The data directory, once the rules are in force that keep others away from loopback addresses
+     * (ruleset.c): node ports then answer at 127.0.0.1. Else NULL. */
+    const char *loopback_dir;
+};
 
-/* Has the check of sources (rp_filter) at the interface with this address of IPv4 know of the ways back
- * (routes.h): it would drop packets of clients to which the host has another route, or none. */
-void host_trust_ways_back(const struct ip *address);
+/* Sets those that differ now. Only a failure to turn on forwarding is noted as one. */
+void host_settings_apply(const struct host_settings *wanted, const struct host_state *host,
+                         struct repairs *repairs);
+
+/* Whether packets between two ports of a bridge pass the tables of these families (br_netfilter). */
+bool host_filters_bridges(const bool families[IP_FAMILIES]);
+
+/* Has the check of sources (rp_filter) at an interface know of the ways back. */
 void host_trust_ways_back_at(const char *interface);
 
-/* Has a "too big" about a datagram of IPv6 change the route that its mark leads to. Else the way back of a
- * host's endpoint (host_endpoints.h) would never learn how narrow the path is. */
-void host_reflect_marks(void);
-
-/* Node ports on 127.0.0.1, where people try a service first. The kernel lets packets of a loopback address
- * leave the host, and their answers in, only when route_localnet says so. Then others could reach what
- * listens on loopback, too: the rules keep them away (ruleset.c), and have to be in force before. It is noted
- * in the data directory that it was off, and only then switched off again. */
-void host_open_loopback(const char *data_dir);
+/* Turns route_localnet off, if the node in this data directory has turned it on. */
 void host_close_loopback(const char *data_dir);
 
 #endif

@@ -1,23 +1,21 @@
-/* See kernel.h. */
-#include "proxy/kernel.h"
+/* Plans the host's state from the model, and applies a new plan; see kernel.h. */
+#include "proxy/kernel_internal.h"
 
 #include "base/fnv.h"
-#include "base/listener.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/thread.h"
 #include "client/event.h"
 #include "codec/json.h"
+#include "proxy/conntrack.h"
 #include "proxy/dead_flows.h"
-#include "proxy/firewall.h"
 #include "proxy/health.h"
 #include "proxy/host_endpoints.h"
 #include "proxy/host_listeners.h"
+#include "proxy/host_plan.h"
 #include "proxy/host_settings.h"
 #include "proxy/migrated_ips.h"
 #include "proxy/nft.h"
 #include "proxy/paths.h"
-#include "proxy/routes.h"
 #include "proxy/rules.h"
 #include "proxy/service_conflicts.h"
 #include "proxy/service_events.h"
@@ -32,54 +30,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TOLD_MAX 1000
 #define OLD_TABLE "katena" /* that all nodes used before each had its own */
-
-enum problem {
-    RULES,
-    ROUTES,
-    HEALTH,
-    FIREWALL,
-    CLASH,
-    BRIDGE,
-    HIDDEN,
-    POLICIES,
-    FLOWS,
-    PATHS,
-    WIREGUARD,
-    PROBLEMS
-};
-
-struct kernel {
-    struct thread_owner owner; /* between kernel_open and kernel_close */
-    const struct proxy_options *options;
-    char table[PROXY_TABLE_MAX];
-    bool families[IP_FAMILIES];
-    struct ip_pair node_ips;
-    char dns_host[IP_TEXT_MAX];
-    struct ruleset_options ruleset;
-    struct firewall_options firewall;
-    struct rules *rules;
-    struct routes routes;
-    struct far_networks far;
-    struct tun *tun;
-    char interface[IFNAMSIZ]; /* of that */
-    char wireguard[IFNAMSIZ];
-    struct paths *paths;
-    struct transport *transport;
-    json_t *ways, *health_plan;
-    json_t *ports, *ports_seen; /* of load balancers here, and those at the last look for other listeners */
-    json_t *addresses, *peers;  /* for service_conflicts_host */
-    json_t *node_ports, *listeners; /* the same, as far as those are node ports */
-    json_t *service_events, *recorded_events;
-    bool api_unready;
-    struct dead_flows *dead_flows;
-    struct health *health;
-    uint32_t others; /* nft_changes_of_others at the last look */
-    bool routes_due, begun, mended, has_host_ports;
-    char *told[PROBLEMS];          /* NULL: there is none */
-    struct event_recorder *events; /* NULL as long as there was nothing to tell */
-};
 
 static uint32_t digest_of(const char *data_dir)
 {
@@ -117,21 +68,14 @@ static struct event_recorder *recorder(struct kernel *k)
     return k->events;
 }
 
-static void replace(json_t **place, json_t *value)
-{
-    json_decref(*place);
-    *place = value;
-}
-
-/* Says what is wrong, once; NULL: nothing is. */
-static void tell(struct kernel *k, enum problem problem, const char *text)
+void kernel__tell(struct kernel *k, enum kernel_problem problem, const char *text)
 {
     const char *name = k->options->node_name;
     if (text && (!k->told[problem] || strcmp(k->told[problem], text) != 0)) {
         json_auto_t *node = json_pack("{s{ss ss}}", "metadata", "name", name, "uid", name);
         log_warn("proxy", "%s", text);
-        event_record_kind(recorder(k), "v1", "Node", node, EVENT_WARNING, "PodNetwork", "%.*s", TOLD_MAX,
-                          text);
+        event_record_kind(recorder(k), "v1", "Node", node, EVENT_WARNING, "PodNetwork", "%.*s",
+                          KERNEL_TOLD_MAX, text);
     }
     free(k->told[problem]);
     k->told[problem] = mem_strdup(text);
@@ -147,10 +91,10 @@ static void tell_too_large(struct kernel *k)
         if (!text.len)
             buf_puts(&text, "the rules of these NetworkPolicies exceed this node's limit, so they allow "
                             "nothing until they are smaller or fewer:");
-        if (text.len < TOLD_MAX)
+        if (text.len < KERNEL_TOLD_MAX)
             buf_printf(&text, " %s", name);
     }
-    tell(k, POLICIES, text.len ? buf_str(&text) : NULL);
+    kernel__tell(k, KERNEL_POLICIES, text.len ? buf_str(&text) : NULL);
 }
 
 static bool is_api_unready(const struct kernel *k)
@@ -162,8 +106,9 @@ void kernel_survey(struct kernel *k)
 {
     THREAD_ASSERT_OWNER(&k->owner);
     k->api_unready = is_api_unready(k);
+    k->ingress_user = k->options->ingress_user ? k->options->ingress_user(k->options->arg) : 0;
     if (k->options->peer_addresses)
-        replace(&k->peers, k->options->peer_addresses(k->options->arg));
+        kernel__replace(&k->peers, k->options->peer_addresses(k->options->arg));
 }
 
 /* The node ports that a program of this host has at the loopback, as members of a new object. */
@@ -196,49 +141,119 @@ bool kernel_is_outdated(struct kernel *k)
 static void admit_services(struct kernel *k, struct proxy_model *m)
 {
     service_quota_follow(m);
-    if (m->stale_nodes)
-        replace(&k->addresses, host_addresses());
-    replace(&k->node_ports, service_conflicts_node_ports(m));
-    replace(&k->listeners, loopback_listeners(k));
+    kernel__replace(&k->node_ports, service_conflicts_node_ports(m));
+    kernel__replace(&k->listeners, loopback_listeners(k));
     const struct service_conflicts_host host = {k->options, k->addresses, k->peers, k->listeners};
     service_conflicts_follow(m, &host);
-    replace(&k->service_events, service_events_plan(m));
+    kernel__replace(&k->service_events, service_events_plan(m));
     if (m->api_unready != k->api_unready)
         json_object_set_new(m->stale_services, PROXY_MODEL_API, json_true());
     m->api_unready = k->api_unready;
 }
 
+static void plan_dns_host(struct kernel *k, const struct host_state *host)
+{
+    const struct proxy_options *o = k->options;
+    struct ip_pair own;
+    ip_pair_parse(&own, o->node_ips);
+    const struct ip *address =
+        o->dns_address && !o->pod_cidr ? ip_pair_find(&own, ip_family_of(o->dns_address)) : NULL;
+    k->ruleset.dns_host = address && host_plan_dns_host(k->dns_host, host, address) ? k->dns_host : NULL;
+}
+
+static void plan_firewall(struct kernel *k, const struct proxy_model *m, const json_t *outside)
+{
+    const json_t *own = json_at(m->nodes, k->options->node_name);
+    bool http = proxy_model_has_ingress(own, PORT_HTTP), https = proxy_model_has_ingress(own, PORT_HTTPS);
+    k->firewall.renew |= http != k->firewall.ports.http || https != k->firewall.ports.https ||
+                         !json_equal(outside, k->outside);
+    k->firewall.ports.http = http;
+    k->firewall.ports.https = https;
+}
+
+/* What the plan takes from the host. */
+static void follow_host(struct kernel *k, const struct proxy_model *m, const struct host_state *host)
+{
+    json_t *outside = json_array();
+    mem_auto char *overlap = host_plan_overlaps(outside, host, m, k->options);
+    kernel__tell(k, KERNEL_OVERLAP, overlap);
+    plan_firewall(k, m, outside);
+    kernel__replace(&k->outside, outside);
+    kernel__replace(&k->addresses, host_plan_addresses(host));
+    k->firewall.outside = k->ruleset.outside = outside;
+    k->ruleset.bridge_bypasses = !host_filters_bridges(k->families);
+    k->ruleset.ingress_user = k->ingress_user;
+    plan_dns_host(k, host);
+    k->host_digest = host_state_digest(host);
+}
+
+static void plan_rule_priority(struct kernel *k, const struct host_state *host)
+{
+    uint32_t blocker;
+    k->routes.rule_priority = host_plan_rule_priority(&blocker, host, k->options->pod_cidr);
+    bool needed =
+        json_array_size(json_array_get(k->ways, IP_V4)) || json_array_size(json_array_get(k->ways, IP_V6));
+    mem_auto char *text =
+        mem_printf("the routing rule with priority %u (see `ip rule`) may take the replies of "
+                   "pods to clients of other nodes. Give it a priority above %d",
+                   blocker, ROUTES_RULE_PRIORITY);
+    kernel__tell(k, KERNEL_RULE_ORDER, blocker && needed ? text : NULL);
+}
+
+static void plan_routes(struct kernel *k, struct proxy_model *m, const struct host_state *host)
+{
+    mem_auto char *clash = routes_clash(m, k->options->node_name);
+    kernel__tell(k, KERNEL_CLASH, clash);
+    free(k->routes.items);
+    k->routes = routes_plan(m, &k->ruleset, k->ways);
+    host_plan_spare_routes(&k->routes, host);
+    plan_rule_priority(k, host);
+    free(k->far.items);
+    k->far = routes_far(m, &k->ruleset, k->ways);
+    host_endpoints_add_routes(&k->routes, m, k->options->node_name, k->ways);
+    migrated_ips_add_routes(&k->routes, m, &k->ruleset, json_array_get(k->ways, IP_V4));
+    migrated_ips_add_far(&k->far, m, k->options->node_name);
+    transport_plan(k->transport, m, &k->routes, &k->far);
+    k->routes_due = true;
+}
+
+/* A snapshot that cannot be read is empty. The next repair finds that it differs, and asks for a new plan. */
+static void read_host(struct host_state *host)
+{
+    if (!host->link_count) {
+        host_state_free(host);
+        host_state_read(host, &(struct err){0});
+    }
+}
+
 void kernel_plan(struct kernel *k, struct proxy_model *m)
 {
     THREAD_ASSERT_OWNER(&k->owner);
+    host_state_auto struct host_state host = {0};
+    m->stale_nodes |= !k->outside || k->ingress_user != k->ruleset.ingress_user;
+    if (m->stale_nodes) {
+        read_host(&host);
+        follow_host(k, m, &host);
+    }
     admit_services(k, m);
     migrated_ips_follow(m);
     host_endpoints_follow(m, k->options->node_name);
     if (m->stale_nodes && k->options->far_nodes) {
         mem_auto char *fallbacks = transport_choose(k->transport, m);
-        tell(k, PATHS, k->told[WIREGUARD] ? NULL : fallbacks);
+        kernel__tell(k, KERNEL_PATHS, k->told[KERNEL_WIREGUARD] ? NULL : fallbacks);
     }
     json_t *ways = routes_ways_back(m, &k->ruleset, k->options->sends_back, k->options->arg);
     m->stale_nodes |= !json_equal(ways, k->ways);
-    json_decref(k->ways);
-    k->ways = ways;
+    kernel__replace(&k->ways, ways);
     if (m->stale_nodes) {
-        mem_auto char *clash = routes_clash(m, k->options->node_name);
-        tell(k, CLASH, clash);
-        free(k->routes.items);
-        k->routes = routes_plan(m, &k->ruleset, ways);
-        free(k->far.items);
-        k->far = routes_far(m, &k->ruleset, ways);
-        host_endpoints_add_routes(&k->routes, m, k->options->node_name, ways);
-        migrated_ips_add_routes(&k->routes, m, &k->ruleset, json_array_get(ways, IP_V4));
-        migrated_ips_add_far(&k->far, m, k->options->node_name);
-        transport_plan(k->transport, m, &k->routes, &k->far);
-        k->routes_due = true;
+        read_host(&host);
+        plan_routes(k, m, &host);
     }
-    if (k->ruleset.bridge_bypasses && json_object_size(m->policies))
-        tell(k, BRIDGE,
-             "NetworkPolicies are not enforced between pods of this node: the kernel module br_netfilter is "
-             "missing. Load it, and restart katena");
+    kernel__tell(k, KERNEL_BRIDGE,
+                 k->ruleset.bridge_bypasses && json_object_size(m->policies)
+                     ? "NetworkPolicies are not enforced between pods of this node: load the kernel module "
+                       "br_netfilter"
+                     : NULL);
     json_decref(k->health_plan);
     k->health_plan = health_plan(m, k->options->node_name);
     json_decref(k->ports);
@@ -255,21 +270,41 @@ static bool has_host_datagrams_v6(const struct routes *routes)
     return false;
 }
 
-static void apply_routes(struct kernel *k)
+void kernel__apply_settings(const struct kernel *k, const struct host_state *host, struct repairs *repairs)
+{
+    const struct host_settings wanted = {.families = k->families,
+                                         .node_ips = k->options->node_ips,
+                                         .bridge = k->options->bridge,
+                                         .ways_back = json_array_size(json_array_get(k->ways, IP_V4)),
+                                         .reflects_marks = has_host_datagrams_v6(&k->routes),
+                                         .loopback_dir = k->begun ? k->options->data_dir : NULL};
+    host_settings_apply(&wanted, host, repairs);
+}
+
+/* For a new plan, whose changes are no repairs. */
+static void apply_settings(const struct kernel *k)
+{
+    host_state_auto struct host_state host;
+    repairs_auto struct repairs planned = {0};
+    if (!host_state_read(&host, &(struct err){0}))
+        kernel__apply_settings(k, &host, &planned);
+}
+
+void kernel__apply_routes(struct kernel *k, struct repairs *repairs)
 {
     struct err err, of_tunnel;
-    const struct ip *own = ip_pair_find(&k->node_ips, IP_V4);
-    if (own && json_array_size(json_array_get(k->ways, IP_V4)))
-        host_trust_ways_back(own);
-    if (has_host_datagrams_v6(&k->routes))
-        host_reflect_marks();
+    size_t changes = 0;
     bool no_tunnel = tun_follow(k->tun, &k->far, &of_tunnel) != 0;
-    tell(k, WIREGUARD, transport_apply(k->transport, &k->routes, &k->far, &err) ? err.message : NULL);
-    int rc = routes_apply(&k->routes, metric_of(k->options->data_dir), k->interface, k->wireguard, &err);
+    kernel__tell(k, KERNEL_WIREGUARD,
+                 transport_apply(k->transport, &k->routes, &k->far, &err) ? err.message : NULL);
+    int rc =
+        routes_apply(&k->routes, metric_of(k->options->data_dir), k->tunnel, k->wireguard, &changes, &err);
+    if (changes && repairs)
+        repairs_note(repairs, 0, "routes and routing rules");
     if (!rc && !k->options->wireguard)
         wireguard_remove(k->wireguard);
     k->routes_due = no_tunnel || rc;
-    tell(k, ROUTES, no_tunnel ? of_tunnel.message : rc ? err.message : NULL);
+    kernel__tell(k, KERNEL_ROUTES, no_tunnel ? of_tunnel.message : rc ? err.message : NULL);
 }
 
 void kernel_receive_packet(struct kernel *k, const char *node, const void *bytes, size_t len)
@@ -278,18 +313,32 @@ void kernel_receive_packet(struct kernel *k, const char *node, const void *bytes
         tun_receive(k->tun, node, bytes, len);
 }
 
+/* A client that keeps its socket would go on sending to the port that the DNS had before the restart. */
+static uint32_t judge_dns_flow(void *arg, const struct conntrack_flow *flow)
+{
+    const struct proxy_options *options = arg;
+    char text[IP_TEXT_MAX];
+    int port = flow->endpoint.port;
+    bool stale = flow->protocol == IPPROTO_UDP && flow->destination.port == 53 && port != options->dns_port &&
+                 port >= PORT_DNS_FIRST && port <= PORT_DNS_LAST &&
+                 !strcmp(ip_print(text, &flow->destination.ip), options->dns_address);
+    return stale ? 0 : CONNTRACK_KEEP;
+}
+
 static bool apply_rules(struct kernel *k)
 {
     struct err err;
     int rc = rules_apply(k->rules, &err) ? err_wrap(&err, "the rules could not be applied") : 0;
-    tell(k, RULES, rc ? err.message : NULL);
+    kernel__tell(k, KERNEL_RULES, rc ? err.message : NULL);
     if (rc || k->begun)
         return !rc;
     k->begun = true;
     if (rules_remove(OLD_TABLE, &err))
         log_warn("proxy", "%s", err.message);
-    if (k->families[IP_V4])
-        host_open_loopback(k->options->data_dir);
+    const char *dns = k->options->dns_address;
+    if (dns && conntrack_visit(ip_family_of(dns), judge_dns_flow, (void *)k->options, &err))
+        log_warn("proxy", "%s", err.message);
+    apply_settings(k);
     return true;
 }
 
@@ -297,19 +346,22 @@ bool kernel_apply(struct kernel *k)
 {
     THREAD_ASSERT_OWNER(&k->owner);
     struct err err;
-    if (k->routes_due)
-        apply_routes(k);
+    if (k->routes_due) {
+        apply_settings(k);
+        kernel__apply_routes(k, NULL);
+    }
     bool in_force = apply_rules(k);
-    tell(k, HEALTH, health_apply(&k->health, k->health_plan, k->families[IP_V6], &err) ? err.message : NULL);
+    kernel__tell(k, KERNEL_HEALTH,
+                 health_apply(&k->health, k->health_plan, k->families[IP_V6], &err) ? err.message : NULL);
     if (json_object_size(k->service_events))
         service_events_record(recorder(k), k->recorded_events, k->service_events);
-    replace(&k->recorded_events, json_incref(k->service_events));
+    kernel__replace(&k->recorded_events, json_incref(k->service_events));
     return in_force;
 }
 
 json_t *kernel_on_demand(const struct kernel *k)
 {
-    return k->told[RULES] ? NULL : rules_on_demand(k->rules);
+    return k->told[KERNEL_RULES] ? NULL : rules_on_demand(k->rules);
 }
 
 void kernel_plan_sweep(struct kernel *k, const struct proxy_model *m)
@@ -325,7 +377,7 @@ int64_t kernel_sweep(struct kernel *k, int64_t now_us)
     int64_t due_us = dead_flows_sweep(k->dead_flows, now_us, &err);
     if (err.code)
         err_wrap(&err, "cannot reset connections to removed endpoints");
-    tell(k, FLOWS, err.code ? err.message : NULL);
+    kernel__tell(k, KERNEL_FLOWS, err.code ? err.message : NULL);
     return due_us;
 }
 
@@ -337,106 +389,23 @@ void kernel_come_first(struct kernel *k)
         log_warn("proxy", "%s", err.message);
 }
 
-static void open_firewall(struct kernel *k, bool nftables)
+/* It says at once when rules may not be changed. */
+static int prepare_host(struct kernel *k, const struct ip_pair *families, struct err *err)
 {
-    struct err err = {0};
-    int rc = (nftables ? firewall_open : firewall_legacy_open)(&k->firewall, &err);
-    if (rc)
-        err_wrap(&err, "the host's firewall may block pod traffic");
-    tell(k, FIREWALL, rc ? err.message : NULL);
-    k->firewall.renew &= rc != 0;
-}
-
-/* Whether the rules of hostPorts, which CNI's portmap makes, have gone since the last look. */
-static bool host_ports_lost(struct kernel *k)
-{
-    json_auto_t *chain = NULL;
-    mem_auto char *command =
-        mem_printf("list chain %s nat CNI-HOSTPORT-DNAT", k->families[IP_V4] ? "ip" : "ip6");
-    bool had = k->has_host_ports;
-    k->has_host_ports = !nft_list(&chain, command, NULL);
-    return had && !k->has_host_ports;
-}
-
-/* Rules come before sockets: a load balancer's port takes what was meant for a program of the host. */
-static void tell_of_hidden(struct kernel *k)
-{
-    struct buf text buf_auto = BUF_INIT;
-    json_t *item;
-    size_t i;
-    if (json_equal(k->ports, k->ports_seen))
-        return;
-    json_decref(k->ports_seen);
-    k->ports_seen = json_incref(k->ports);
-    json_auto_t *listeners = json_array_size(k->ports) ? host_listeners() : NULL;
-    json_array_foreach(k->ports, i, item)
-    {
-        int port = (int)json_int_or(0, item, "port");
-        mem_auto char *key = mem_printf("tcp . %d", port);
-        mem_auto char *who = json_at(listeners, key) && text.len < TOLD_MAX ? listener_of(port) : NULL;
-        if (who)
-            buf_printf(
-                &text,
-                "%sport %d of this node is routed to the Service %s, and not to %s, which listens on it",
-                text.len ? "; " : "", port, json_str_or_empty(item, "service"), who);
+    host_state_auto struct host_state host;
+    repairs_auto struct repairs first = {0};
+    int rc = host_state_read(&host, err);
+    for (size_t i = 0; !rc && i < families->count; i++) {
+        enum ip_family family = families->items[i].family;
+        mem_auto char *command = mem_printf("add table %s %s", family == IP_V6 ? "ip6" : "ip", k->table);
+        k->families[family] = true;
+        rc = nft_run(command, err);
     }
-    tell(k, HIDDEN, text.len ? buf_str(&text) : NULL);
-}
-
-static bool has_failed(const struct kernel *k)
-{
-    return k->told[RULES] || k->told[ROUTES] || k->told[HEALTH];
-}
-
-/* Whether nftables has to be read again, which with many Services would hold up their updates. */
-static bool may_differ(struct kernel *k)
-{
-    uint32_t before = k->others;
-    k->others = nft_changes_of_others();
-    return !k->others || k->others != before || has_failed(k) || k->told[FIREWALL];
-}
-
-bool kernel_mend(struct kernel *k)
-{
-    THREAD_ASSERT_OWNER(&k->owner);
-    bool look = may_differ(k), lost = look && rules_lost(k->rules);
-    if (lost)
-        log_info("proxy", "the Service rules were removed by another process and are being restored");
-    if (lost || has_failed(k))
-        kernel_apply(k);
-    open_firewall(k, look);
-    tell_of_hidden(k);
-    /* What has happened before the first look, nobody knows. */
-    if (((look && host_ports_lost(k)) || lost || !k->mended) && k->options->rules_lost)
-        k->options->rules_lost(k->options->arg);
-    k->mended = true;
-    return !has_failed(k) && !k->told[FIREWALL];
-}
-
-static int prepare_family(struct kernel *k, enum ip_family family, struct err *err)
-{
-    const struct ip *own = ip_pair_find(&k->node_ips, family);
-    mem_auto char *command = mem_printf("add table %s %s", family == IP_V6 ? "ip6" : "ip", k->table);
-    k->families[family] = true;
-    k->ruleset.bridge_bypasses |= !host_filter_bridges(family);
-    if (own && family == IP_V6)
-        host_keep_routers(own);
-    if (!host_enable_forwarding(family))
-        log_warn("proxy", "%s forwarding cannot be turned on, so Services are unreachable through this node",
-                 family == IP_V6 ? "IPv6" : "IPv4");
-    return nft_run(command, err);
-}
-
-/* For ruleset_options.dns_host. */
-static const char *find_dns_host(struct kernel *k)
-{
-    const char *dns = k->options->dns_address;
-    const struct ip *own =
-        dns && !k->options->pod_cidr ? ip_pair_find(&k->node_ips, ip_family_of(dns)) : NULL;
-    if (!own)
-        return NULL;
-    struct ip address = *own;
-    return host_find_address(&address) ? ip_print(k->dns_host, &address) : NULL;
+    if (rc)
+        return rc;
+    host_load_modules();
+    kernel__apply_settings(k, &host, &first);
+    return 0;
 }
 
 int kernel_open(struct kernel **out, const struct proxy_options *options, struct paths *paths,
@@ -448,8 +417,7 @@ int kernel_open(struct kernel **out, const struct proxy_options *options, struct
     struct kernel *k = mem_zalloc(sizeof(*k));
     k->options = options;
     proxy_table_name(k->table, options->data_dir);
-    name_interfaces(k->interface, k->wireguard, options->data_dir);
-    ip_pair_parse(&k->node_ips, options->node_ips);
+    name_interfaces(k->tunnel, k->wireguard, options->data_dir);
     k->ruleset = (struct ruleset_options){.table = k->table,
                                           .node_name = options->node_name,
                                           .pod_cidr = options->pod_cidr,
@@ -457,31 +425,26 @@ int kernel_open(struct kernel **out, const struct proxy_options *options, struct
                                           .service_cidr = options->service_cidr,
                                           .dns_address = options->dns_address,
                                           .dns_port = options->dns_port,
-                                          .dns_host = find_dns_host(k),
                                           .api_address = options->api_address,
                                           .api_port = options->api_port,
                                           .queue = kernel_queue_number(options->data_dir),
-                                          .tunnel = options->far_nodes ? k->interface : NULL,
+                                          .tunnel = options->far_nodes ? k->tunnel : NULL,
                                           .wireguard = options->wireguard ? k->wireguard : NULL};
-    k->firewall = (struct firewall_options){.table = k->table,
-                                            .cluster_cidr = options->cluster_cidr,
-                                            .api_port = options->api_port,
-                                            .kubelet_port = options->kubelet_port,
-                                            .dns_port = options->dns_port,
-                                            .renew = true};
-    int rc = 0;
-    for (size_t i = 0; !rc && i < ranges.items[0].count; i++)
-        rc = prepare_family(k, ranges.items[0].items[i].family, err);
+    k->firewall = (struct firewall_options){
+        .table = k->table,
+        .cluster_cidr = options->cluster_cidr,
+        .ports = {.api = options->api_port, .kubelet = options->kubelet_port, .dns = options->dns_port},
+        .renew = true};
+    int rc = prepare_host(k, &ranges.items[0], err);
     if (rc) {
         free(k);
         return rc;
     }
-    host_tune_conntrack();
     k->dead_flows = dead_flows_new(&k->ruleset, options->client);
     k->rules = rules_new(&k->ruleset);
     k->paths = paths;
     k->transport = transport_new(options, paths, k->wireguard);
-    k->tun = tun_new(k->interface, options);
+    k->tun = tun_new(k->tunnel, options);
     *out = k;
     return 0;
 }
@@ -497,12 +460,13 @@ void kernel_close(struct kernel *k)
     transport_free(k->transport);
     free(k->far.items);
     dead_flows_free(k->dead_flows);
-    json_t *all[] = {k->ways,  k->health_plan, k->ports,     k->ports_seen,     k->addresses,
-                     k->peers, k->node_ports,  k->listeners, k->service_events, k->recorded_events};
+    json_t *all[] = {k->ways,    k->health_plan, k->ports,     k->ports_seen,     k->addresses,
+                     k->peers,   k->node_ports,  k->listeners, k->service_events, k->recorded_events,
+                     k->outside, k->tables,      k->host_ports};
     for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++)
         json_decref(all[i]);
     free(k->routes.items);
-    for (size_t i = 0; i < PROBLEMS; i++)
+    for (size_t i = 0; i < KERNEL_PROBLEMS; i++)
         free(k->told[i]);
     free(k);
 }
@@ -521,5 +485,6 @@ int proxy_cleanup(const char *data_dir, struct err *err)
     if (!rc)
         rc = firewall_close(table, err);
     return rc ? rc
-              : routes_apply(&(struct routes){.count = 0}, metric_of(data_dir), interface, wireguard, err);
+              : routes_apply(&(struct routes){.count = 0}, metric_of(data_dir), interface, wireguard,
+                             &(size_t){0}, err);
 }

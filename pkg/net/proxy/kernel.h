@@ -1,11 +1,13 @@
 /*
- * Applies all of the proxy thread's changes to the host: rules, routes, health check ports, and the
- * exceptions in the host's firewall. A failure is reported once, in the log and as an Event on the Node. One
- * thread.
+ * The reconciler of the host's state: rules, routes, links, kernel settings, health check ports, hostPorts
+ * and the exceptions in the host's firewall. A plan follows from the model and from a snapshot of the host,
+ * and a repair compares the kernel's content with it. A failure is reported once, in the log and as an Event
+ * on the Node. One thread.
  */
 #ifndef KATENA_PROXY_KERNEL_H
 #define KATENA_PROXY_KERNEL_H
 
+#include "host/repairs.h"
 #include "proxy/model.h"
 #include "proxy/proxy.h"
 
@@ -33,8 +35,18 @@ uint16_t kernel_queue_number(const char *data_dir); /* any thread */
 /* For when another node of this host may have ended: see rules_come_first. */
 void kernel_come_first(struct kernel *k);
 
-/* Puts back what others have removed, and tries again what has failed; false: something still does. */
-bool kernel_mend(struct kernel *k);
+struct kernel_outcome {
+    bool plan_outdated;    /* the host has changed, so the next plan needs stale_nodes */
+    bool firewall_changed; /* by somebody else */
+    bool unfinished;       /* something has failed, or has to be looked at again soon */
+};
+
+/* Reads the host, restores what differs from the plan, and tries again what has failed. notified: the kernel
+ * has reported a change of nftables since the last call. */
+struct kernel_outcome kernel_repair(struct kernel *k, bool notified, struct repairs *repairs);
+
+/* A new result for proxy_report, without what proxy.c adds. */
+json_t *kernel_report(const struct kernel *k);
 
 /* Nothing tells when a program of the host begins to listen at a node port, or when the API has caught up.
  * Whether the plan depends on such things, and whether they have changed since, so that a new one is due. */

@@ -394,20 +394,16 @@ static json_t *all_addresses(const json_t *node)
     return all;
 }
 
-/* Of an annotation such as "api=6443,peers=6444"; use: of the ports that name none. */
-static json_t *annotated_ports(const json_t *node, const char *annotation, const char *use)
+static json_t *ingress_ports(const json_t *node)
 {
-    json_auto_t *items = network_split(kube_annotation(node, annotation));
+    json_auto_t *items = network_split(kube_annotation(node, NETWORK_INGRESS_PORTS));
     json_t *ports = json_array(), *item;
     size_t i;
     json_array_foreach(items, i, item)
     {
-        const char *text = json_or_empty_(item), *sign = strchr(text, '=');
-        long port = strtol(sign ? sign + 1 : text, NULL, 10);
+        long port = strtol(json_or_empty_(item), NULL, 10);
         if (port > 0 && port <= UINT16_MAX)
-            json_array_append_new(ports,
-                                  json_pack("{ss% si}", "use", sign ? text : use,
-                                            sign ? (size_t)(sign - text) : strlen(use), "port", (int)port));
+            json_array_append_new(ports, json_pack("{ss si}", "use", "ingress", "port", (int)port));
     }
     return ports;
 }
@@ -433,15 +429,15 @@ static json_t *node_of(const json_t *node)
                            network_of(json_or_empty_(json_array_get(json_at(node, "spec", "podCIDRs"), 1))));
     const char *link = kube_annotation(node, NETWORK_LINK);
     return json_pack(
-        "{so* so* ss* ss* so so so ss* so* sb sb sb sI so so so}", "wireguard", wireguard_key_of(link),
+        "{so* so* ss* ss* so so so ss* so* sb sb sb sI so so so sb}", "wireguard", wireguard_key_of(link),
         "metered", is_metered(node) ? json_true() : NULL, "site", kube_annotation(node, AGENT_SITE), "lent",
         kube_annotation(node, NETWORK_LENT), "pods", pods, "inner", node_ips(node, "InternalIP"), "outer",
         node_ips(node, "ExternalIP"), "zone", kube_label(node, "topology.kubernetes.io/zone"), "link",
         link_of(link), "nodePorts", link && strstr(link, NETWORK_LINK_NODE_PORTS), "allWays",
         link && strstr(link, NETWORK_LINK_ALL_WAYS), "hosts", link && strstr(link, NETWORK_LINK_HOSTS),
         "created", (json_int_t)kube_created(node), "addresses", all_addresses(node), "ownPorts",
-        annotated_ports(node, NETWORK_BALANCER, "api"), "ingressPorts",
-        annotated_ports(node, NETWORK_INGRESS_PORTS, "ingress"));
+        network_node_ports(node), "ingressPorts", ingress_ports(node), "namesPorts",
+        *(kube_annotation(node, NETWORK_BALANCER) ?: "") != 0);
 }
 
 bool proxy_model_node(struct proxy_model *m, const json_t *node, bool gone)
@@ -451,6 +447,15 @@ bool proxy_model_node(struct proxy_model *m, const json_t *node, bool gone)
     m->stale_policies |= changed; /* they may admit its ingress */
     m->lends |= kube_annotation(node, NETWORK_LENT) != NULL;
     return changed;
+}
+
+bool proxy_model_has_ingress(const json_t *node, int port)
+{
+    const json_t *ports = json_at(node, "ingressPorts");
+    for (size_t i = 0; i < json_array_size(ports); i++)
+        if (json_int_or(0, json_array_get(ports, i), "port") == port)
+            return true;
+    return false;
 }
 
 void proxy_model_far(struct proxy_model *m, json_t *far)

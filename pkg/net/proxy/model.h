@@ -36,7 +36,7 @@ struct proxy_model {
     json_t *slices;
     json_t *slice_services; /* "ns/slice" to "ns/service" */
     /* name to {pods, inner, outer: PAIR, zone, link, nodePorts, allWays, hosts, created, metered, wireguard,
-     *   addresses: [all], ownPorts and ingressPorts: [{use, port}]} */
+     *   addresses: [all], ownPorts (network_node_ports), namesPorts, ingressPorts: [{use, port}]} */
     json_t *nodes;
     /* By their names, the nodes whose pods are behind the tunnel or WireGuard: true, or false if that is only
      * for encryption. */
@@ -92,6 +92,9 @@ const json_t *proxy_model_numbers(const json_t *fact, const char *protocol, cons
  * whoever goes through them finds none. One with many ports comes in packed, until service_quota_follow
  * admits it. Returns whether this changes the Service. */
 bool proxy_model_pack_ports(json_t *service, bool packed);
+
+/* Whether a node's ingress listens at a port. */
+bool proxy_model_has_ingress(const json_t *node, int port);
 
 /* Whether a node is one of a service's load balancers. */
 bool proxy_model_balances(const json_t *service, const json_t *node, enum ip_family family);

@@ -1,6 +1,8 @@
 /* See nft.h. Each run creates and frees a context: runs are rare, and keeping one would waste memory. */
 #include "proxy/nft.h"
 
+#include "base/mem.h"
+#include "codec/json.h"
 #include "proxy/nft_foreign.h"
 
 #include <arpa/inet.h>
@@ -105,4 +107,20 @@ int nft_list(json_t **out, const char *command, struct err *err)
     }
     nft_ctx_free(ctx);
     return rc;
+}
+
+json_t *nft_table_handles(void)
+{
+    json_auto_t *items = NULL;
+    if (nft_list(&items, "list tables", NULL))
+        return NULL;
+    json_t *handles = json_object();
+    for (size_t i = 0; i < json_array_size(items); i++) {
+        const json_t *table = json_at(json_array_get(items, i), "table");
+        mem_auto char *name =
+            mem_printf("%s %s", json_str_or_empty(table, "family"), json_str_or_empty(table, "name"));
+        if (table)
+            json_object_set(handles, name, json_at(table, "handle"));
+    }
+    return handles;
 }

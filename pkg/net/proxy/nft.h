@@ -18,6 +18,10 @@ uint32_t nft_changes_of_others(void);
 /* What a `list` command tells, as an array of {KIND: {…}} (libnftables-json(5)); the caller's. */
 int nft_list(json_t **out, const char *command, struct err *err);
 
+/* A new object with the handle of each table by "FAMILY NAME". A table that is made again gets another one.
+ * NULL: they cannot be listed. */
+json_t *nft_table_handles(void);
+
 /* Calls changed on a thread of its own whenever somebody, this process too, has changed any rules; not for
  * what comes into a set, or leaves it. */
 struct nft_watch;

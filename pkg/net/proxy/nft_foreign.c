@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "host/netlink_attribute.h"
+#include "proxy/firewall.h"
 
 #include <arpa/inet.h>
 #include <endian.h>
@@ -157,6 +158,16 @@ static const char *verdict_of(const struct nlattr *expressions, const struct nla
     return rejects ? "drop" : "";
 }
 
+static bool ends_in_return(const struct nlattr *expressions)
+{
+    const struct nlattr *last = NULL;
+    const char *target;
+    for (const struct nlattr *each = attribute_find_in(expressions, NFTA_LIST_ELEM); each;
+         each = attribute_next_in(expressions, each))
+        last = each;
+    return is_named(last, "immediate") && !strcmp(immediate_verdict(data_of(last), &target), "return");
+}
+
 static void add_rule(json_t *rules, const struct nlmsghdr *message)
 {
     const struct nlattr *expressions = find(message, NFTA_RULE_EXPRESSIONS);
@@ -166,6 +177,8 @@ static void add_rule(json_t *rules, const struct nlmsghdr *message)
     for (const struct nlattr *expression = attribute_find_in(expressions, NFTA_LIST_ELEM);
          expression && !verdict; expression = attribute_next_in(expressions, expression))
         verdict = verdict_of(expressions, expression, &target);
+    if (verdict && !*verdict && ends_in_return(expressions))
+        verdict = FIREWALL_MAY_RETURN;
     if (!json_object_get(rules, chain))
         json_object_set_new_nocheck(rules, chain, json_array());
     json_array_append_new(json_object_get(rules, chain),

@@ -18,7 +18,7 @@ bool nft_table_is_own(const char *name);
 /* Turns, in place, the kernel's messages about the contents of foreign tables into ones without effect. */
 void nft_foreign_hide(void *messages, size_t len);
 
-/* The rules of a table of the family "ip", "ip6" or "inet", as firewall_find takes them; the caller's. A
+/* The rules of a table of the family "ip", "ip6" or "inet", as firewall_plan takes them; the caller's. A
  * chain without rules is missing. */
 int nft_foreign_rules(json_t **out, const char *family, const char *table, struct err *err);
 

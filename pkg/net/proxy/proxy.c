@@ -5,11 +5,13 @@
 #include "proxy/proxy.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/worker.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/network.h"
+#include "host/host_state.h"
 #include "proxy/kernel.h"
 #include "proxy/nft.h"
 #include "proxy/on_demand.h"
@@ -21,14 +23,15 @@
 #include <string.h>
 #include <sys/param.h>
 #include <time.h>
+#include <unistd.h>
 
 #define NEVER INT64_MAX
 #define COALESCE_US 5000LL /* changes that come this close together are applied as one */
 #define RELOAD_US 100000LL /* a firewall that is reloaded changes more than once */
 #define RETRY_MIN_US 1000000LL
-#define RETRY_MAX_US 60000000LL
-#define CHECK_US 5000000LL /* see kernel_needs_checks */
-#define SWEEP_US 2000000LL /* endpoints that leave this close together cost one look at the flows */
+#define REPAIR_US 15000000LL /* for the changes of which the kernel does not notify */
+#define CHECK_US 5000000LL   /* see kernel_needs_checks */
+#define SWEEP_US 2000000LL   /* endpoints that leave this close together cost one look at the flows */
 #define GUARD_US 10000000LL
 
 /* In the order in which they are watched: the last two only from the first policy or lent address on. */
@@ -55,6 +58,7 @@ struct source {
 struct proxy {
     struct proxy_options options;
     struct nft_watch *firewall_watch;
+    int host_watch;
     struct reconciler *reconciler;
     /* the pass's */
     struct paths *paths;
@@ -62,14 +66,21 @@ struct proxy {
     struct source sources[SOURCES];
     size_t watched;
     int64_t retry_us;
+    struct repair_limit limit;
+    char *last_repairs;
 
     pthread_mutex_t lock; /* everything below */
     pthread_cond_t done;  /* of those who wait for the kernel */
     struct proxy_model model;
-    size_t synced;                                  /* sources */
-    uint64_t version, in_force;                     /* of the model, and the one whose rules the kernel has */
-    int64_t update_us, mend_us, check_us, sweep_us; /* when they are due, of the monotonic clock */
-    bool other_members;                             /* than at the last update */
+    size_t synced;              /* sources */
+    uint64_t version, in_force; /* of the model, and the one whose rules the kernel has */
+    int64_t update_us, repair_us, check_us, sweep_us; /* when they are due, of the monotonic clock */
+    bool other_members;                               /* than at the last update */
+    int64_t repair_allowed_us;
+    bool firewall_notified;
+    json_t *report;
+    void (*report_changed)(void *arg);
+    void *report_arg;
     json_t *on_demand;
     void (*on_demand_changed)(void *arg);
     void *on_demand_arg;
@@ -84,6 +95,11 @@ static void ask(struct proxy *p, int64_t *due_us, int64_t delay_us)
         *due_us = due;
         reconciler_add_after(p->reconciler, "", delay_us);
     }
+}
+
+static void ask_repair(struct proxy *p, int64_t delay_us)
+{
+    ask(p, &p->repair_us, MAX(delay_us, p->repair_allowed_us - clock_mono_us()));
 }
 
 static void changed(struct proxy *p, int64_t delay_us)
@@ -149,7 +165,8 @@ static void firewall_event(void *arg)
 {
     struct proxy *p = arg;
     pthread_mutex_lock(&p->lock);
-    ask(p, &p->mend_us, RELOAD_US);
+    p->firewall_notified = true;
+    ask_repair(p, RELOAD_US);
     pthread_mutex_unlock(&p->lock);
 }
 
@@ -180,6 +197,34 @@ void proxy_set_virtual_ips(struct proxy *p, const json_t *addresses)
 void proxy_receive_packet(struct proxy *p, const char *node, const void *bytes, size_t len)
 {
     kernel_receive_packet(p->kernel, node, bytes, len);
+}
+
+const struct proxy_options *proxy_options_of(const struct proxy *p)
+{
+    return &p->options;
+}
+
+json_t *proxy_report(struct proxy *p)
+{
+    pthread_mutex_lock(&p->lock);
+    json_t *report = json_deep_copy(p->report);
+    pthread_mutex_unlock(&p->lock);
+    return report;
+}
+
+void proxy_follow_report(struct proxy *p, void (*fn)(void *arg), void *arg)
+{
+    pthread_mutex_lock(&p->lock);
+    p->report_changed = fn;
+    p->report_arg = arg;
+    pthread_mutex_unlock(&p->lock);
+}
+
+void proxy_read_model(struct proxy *p, void (*fn)(void *arg, const struct proxy_model *model), void *arg)
+{
+    pthread_mutex_lock(&p->lock);
+    fn(arg, &p->model);
+    pthread_mutex_unlock(&p->lock);
 }
 
 /* ---- on_demand.h ---- */
@@ -264,23 +309,61 @@ static void update(struct proxy *p)
     if (in_force && other_members)
         kernel_come_first(p->kernel);
     pthread_mutex_lock(&p->lock);
-    ask(p, &p->mend_us, p->in_force ? RETRY_MIN_US : 0);
+    ask_repair(p, p->in_force ? RETRY_MIN_US : 0);
     if (in_force)
         p->in_force = version;
     publish_on_demand(p);
     pthread_cond_broadcast(&p->done);
 }
 
-static void mend(struct proxy *p)
+static void publish_report(struct proxy *p, bool host_changed)
 {
-    p->mend_us = NEVER;
+    json_auto_t *now = kernel_report(p->kernel);
+    json_set_int(now, "changes", json_int_or(0, p->report, "changes") + host_changed);
+    if (p->limit.exhausted)
+        json_array_append_new(
+            json_at(now, "faults"),
+            json_sprintf("another program keeps changing %s, so the node restores that only "
+                         "every %d seconds",
+                         p->last_repairs, (int)(REPAIR_REFILL_US / 1000000)));
+    if (json_equal(now, p->report))
+        return;
+    json_decref(p->report);
+    p->report = json_incref(now);
+    if (p->report_changed)
+        p->report_changed(p->report_arg);
+}
+
+/* While another program fights the node, the log does not repeat each repair. */
+static void count_repairs(struct proxy *p, const struct repairs *repairs)
+{
+    if (repairs->done.len && !p->limit.exhausted) {
+        log_info("proxy", "%s %s", p->report ? "restored" : "set up", buf_str(&repairs->done));
+        free(p->last_repairs);
+        p->last_repairs = mem_strdup(buf_str(&repairs->done));
+    }
+    p->repair_allowed_us = repair_limit_count(&p->limit, repairs->done.len, clock_mono_us());
+}
+
+static void repair(struct proxy *p)
+{
+    repairs_auto struct repairs repairs = {0};
+    bool notified = p->firewall_notified;
+    p->firewall_notified = false;
+    p->repair_us = NEVER;
     pthread_mutex_unlock(&p->lock);
-    bool whole = kernel_mend(p->kernel);
+    const struct kernel_outcome outcome = kernel_repair(p->kernel, notified, &repairs);
     pthread_mutex_lock(&p->lock);
+    count_repairs(p, &repairs);
+    p->repair_us = MAX(p->repair_us, p->repair_allowed_us);
+    if (outcome.plan_outdated) {
+        p->model.stale_nodes = true;
+        ask(p, &p->update_us, 0);
+    }
     publish_on_demand(p);
-    if (!whole)
-        ask(p, &p->mend_us, p->retry_us);
-    p->retry_us = whole ? RETRY_MIN_US : worker_backoff(p->retry_us, RETRY_MIN_US, RETRY_MAX_US);
+    publish_report(p, outcome.plan_outdated || outcome.firewall_changed || repairs.done.len);
+    ask_repair(p, outcome.unfinished ? p->retry_us : REPAIR_US);
+    p->retry_us = outcome.unfinished ? worker_backoff(p->retry_us, RETRY_MIN_US, REPAIR_US) : RETRY_MIN_US;
 }
 
 static void check(struct proxy *p)
@@ -307,7 +390,8 @@ static void sweep(struct proxy *p)
 
 static int64_t next_due_us(const struct proxy *p)
 {
-    return p->synced < p->watched ? NEVER : MIN(MIN(p->update_us, p->mend_us), MIN(p->check_us, p->sweep_us));
+    return p->synced < p->watched ? NEVER
+                                  : MIN(MIN(p->update_us, p->repair_us), MIN(p->check_us, p->sweep_us));
 }
 
 /* Takes one step. Until all is known, the kernel keeps what it has. The first step then is an update, which
@@ -315,15 +399,18 @@ static int64_t next_due_us(const struct proxy *p)
 static int64_t pass(void *arg)
 {
     struct proxy *p = arg;
+    bool host_changed = host_watch_drain(p->host_watch);
     pthread_mutex_lock(&p->lock);
+    if (host_changed)
+        ask_repair(p, RELOAD_US);
     while (p->watched < sources_needed(p))
         watch_next(p);
     int64_t due_us = next_due_us(p);
     if (due_us <= clock_mono_us())
-        (due_us == p->update_us  ? update
-         : due_us == p->mend_us  ? mend
-         : due_us == p->check_us ? check
-                                 : sweep)(p);
+        (due_us == p->update_us   ? update
+         : due_us == p->repair_us ? repair
+         : due_us == p->check_us  ? check
+                                  : sweep)(p);
     due_us = p->watched < sources_needed(p) ? 0 : next_due_us(p);
     pthread_mutex_unlock(&p->lock);
     return reconcile_until(due_us);
@@ -371,6 +458,10 @@ static void proxy_free(struct proxy *p)
     kernel_close(p->kernel);
     paths_free(p->paths);
     proxy_model_free(&p->model);
+    if (p->host_watch >= 0)
+        close(p->host_watch);
+    free(p->last_repairs);
+    json_decref(p->report);
     json_decref(p->on_demand);
     pthread_cond_destroy(&p->done);
     pthread_mutex_destroy(&p->lock);
@@ -381,11 +472,13 @@ int proxy_start(struct proxy **out, const struct proxy_options *options, struct 
 {
     struct proxy *p = mem_alloc(sizeof(*p));
     *p = (struct proxy){.options = *options,
+                        .host_watch = host_watch_open(),
+                        .firewall_notified = true,
                         .retry_us = RETRY_MIN_US,
                         .lock = PTHREAD_MUTEX_INITIALIZER,
                         .done = PTHREAD_COND_INITIALIZER,
                         .version = 1,
-                        .mend_us = NEVER,
+                        .repair_us = NEVER,
                         .check_us = NEVER,
                         .sweep_us = NEVER};
     proxy_model_init(&p->model);
@@ -400,6 +493,7 @@ int proxy_start(struct proxy **out, const struct proxy_options *options, struct 
         proxy_free(p);
         return rc;
     }
+    reconciler_set_fd(p->reconciler, p->host_watch);
     reconciler_follow_members(p->reconciler, members_event);
     reconciler_wake(p->reconciler);
     *out = p;

@@ -14,7 +14,6 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define RULE_PRIORITY 107   /* before those of VPNs, which take all that is left */
 #define LAST_PRIORITY 32767 /* behind that of the main table */
 #define LOOPBACK 1          /* its index in each network namespace */
 
@@ -23,6 +22,7 @@ struct netlink {
     const char *tunnel;
     unsigned tunnel_index, wireguard_index;
     uint32_t tables; /* those of ways back, without their numbers */
+    size_t *changes;
 };
 
 /* ---- changes ---- */
@@ -93,7 +93,7 @@ static void put_rule(struct buf *request, const struct netlink *nl, const struct
     } else {
         uint32_t own = rule->kind == ROUTE_OWN_RULE ? RULESET_OWN : 0;
         put_ip(request, FRA_SRC, &rule->network);
-        put_u32(request, FRA_PRIORITY, RULE_PRIORITY);
+        put_u32(request, FRA_PRIORITY, rule->priority);
         put_u32(request, FRA_FWMARK, rule->number | own);
         put_u32(request, FRA_FWMASK, RULESET_VIA | own);
     }
@@ -115,6 +115,7 @@ static int change(const struct netlink *nl, const struct route *route, bool add,
     (is_rule(route) ? put_rule : put_route)(&request, nl, route, add);
     ip_print(gateway, &route->gateway);
     errno = netlink_call(NETLINK_ROUTE, &request, NULL, NULL);
+    *nl->changes += !errno;
     if (!errno || (!add && (errno == ESRCH || errno == ENOENT)))
         return 0;
     if (route->kind == ROUTE_FAR || route->kind == ROUTE_FAR_BACK || route->kind == ROUTE_WIREGUARD)
@@ -163,7 +164,8 @@ static bool read_rule(struct route *out, const struct nlmsghdr *head, enum ip_fa
     out->protocol = protocol;
     out->port = ports.start;
     out->network = get_ip(head, FRA_SRC, family, message->rtm_src_len);
-    return priority == (mark ? RULE_PRIORITY : LAST_PRIORITY);
+    out->priority = mark ? priority : 0;
+    return mark || priority == LAST_PRIORITY;
 }
 
 /* Takes a route or a rule of a dump; false when it is not ours. */
@@ -248,20 +250,34 @@ static int follow(const struct netlink *nl, const struct routes *have, const str
     return rc;
 }
 
+static struct routes with_priorities(const struct routes *wanted)
+{
+    struct routes copy = {.bridge = wanted->bridge};
+    for (size_t i = 0; i < wanted->count; i++) {
+        struct route route = wanted->items[i];
+        if (route.kind == ROUTE_RULE || route.kind == ROUTE_OWN_RULE)
+            route.priority = wanted->rule_priority;
+        routes_add(&copy, &route);
+    }
+    return copy;
+}
+
 int routes_apply(const struct routes *wanted, uint32_t metric, const char *tunnel, const char *wireguard,
-                 struct err *err)
+                 size_t *changes, struct err *err)
 {
     const struct netlink nl = {.metric = metric,
                                .tunnel = tunnel,
                                .tunnel_index = if_nametoindex(tunnel),
                                .wireguard_index = if_nametoindex(wireguard),
-                               .tables = metric * (RULESET_VIA + 1)};
-    struct routes have = {.count = 0};
+                               .tables = metric * (RULESET_VIA + 1),
+                               .changes = changes};
+    struct routes have = {.count = 0}, prioritized = with_priorities(wanted);
     int rc = list(&have, &nl, RTM_GETROUTE, err);
     if (!rc)
         rc = list(&have, &nl, RTM_GETRULE, err);
     if (!rc)
-        rc = follow(&nl, &have, wanted, err);
+        rc = follow(&nl, &have, &prioritized, err);
     free(have.items);
+    free(prioritized.items);
     return rc;
 }

@@ -19,11 +19,13 @@
 #define KATENA_PROXY_ROUTES_H
 
 #include "base/err.h"
+#include "host/host_state.h"
 #include "proxy/ruleset.h"
 
 #include <net/if.h>
 
-#define ROUTES_PROTOCOL 0x6b /* of the kernel's rtm_protocol: no registered one */
+#define ROUTES_PROTOCOL HOST_OWN_PROTOCOL
+#define ROUTES_RULE_PRIORITY 107 /* of the rules for replies, unless another program's come before it */
 
 enum route_kind {
     ROUTE_PODS,      /* to network by way of gateway */
@@ -42,6 +44,7 @@ enum route_kind {
 struct route {
     enum route_kind kind;
     uint32_t number;
+    uint32_t priority;       /* of a rule for replies in the kernel; a plan has it in struct routes */
     uint16_t protocol, port; /* IPPROTO_… */
     struct ip network, gateway;
 };
@@ -49,6 +52,7 @@ struct route {
 struct routes {
     struct route *items; /* the owner frees it */
     size_t count;
+    uint32_t rule_priority;
     struct ip bridge; /* its address, which as a gateway means: on the bridge */
 };
 
@@ -105,9 +109,9 @@ char *routes_clash(const struct proxy_model *m, const char *node_name);
 
 /* ---- routes.c: the kernel. metric differs between the nodes of a host ---- */
 
-/* Brings the kernel to what is wanted, as far as it takes that. tunnel and wireguard are the names
- * of interfaces. Needs CAP_NET_ADMIN. */
+/* Brings the kernel to what is wanted, as far as it takes that, and adds the number of its changes to
+ * *changes. tunnel and wireguard are the names of interfaces. Needs CAP_NET_ADMIN. */
 int routes_apply(const struct routes *wanted, uint32_t metric, const char *tunnel, const char *wireguard,
-                 struct err *err);
+                 size_t *changes, struct err *err);
 
 #endif

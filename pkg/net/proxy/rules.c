@@ -23,7 +23,7 @@ struct family {
     struct {
         json_t *table, *udp_services;
     } planned, applied; /* applied is NULL when it is not known */
-    json_t *entrance;   /* see list_entrance */
+    json_t *handle;     /* see find_handle */
     json_t *hold_error; /* why RULESET_HOLD lacks its rule; NULL: it does not */
 };
 
@@ -63,7 +63,7 @@ void rules_free(struct rules *r)
     for (struct family *f = r->families; f < r->families + r->count; f++) {
         json_t *all[] = {f->base,          f->returns,
                          f->policies,      f->services,
-                         f->entrance,      f->hold_error,
+                         f->handle,        f->hold_error,
                          f->planned.table, f->planned.udp_services,
                          f->applied.table, f->applied.udp_services};
         for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++)
@@ -109,9 +109,11 @@ static void plan_family(struct family *f, const struct proxy_model *m, const jso
         replace(&f->policies, ruleset_policies(&f->scope, m, too_large));
     if (m->stale_nodes || !f->returns) {
         const json_t *own = json_array_get(ways, f->scope.family);
+        replace(&f->base, ruleset_base(&f->scope));
         replace(&f->returns, ruleset_return(&f->scope, m, own));
         host_endpoints_add_rules(f->returns, &f->scope, m, own);
         migrated_ips_add_rules(f->returns, &f->scope, m, own);
+        ruleset_add_ingress(f->returns, &f->scope, m);
     }
     replace(&f->planned.table, join_parts(f));
     replace(&f->planned.udp_services, ruleset_destinations(&f->scope, m, "udp"));
@@ -156,14 +158,11 @@ void rules_changes(struct buf *out, const struct rules *r)
 
 /* ---- the kernel ---- */
 
-/* The chain through which every connection goes, with the kernel's numbers of its rules: they are others when
- * the table was made anew. NULL: it is gone. */
-static json_t *list_entrance(const struct family *f)
+/* The kernel's handle of the table, which is another one when it was loaded from a file. NULL: it is gone. */
+static json_t *find_handle(const struct family *f)
 {
-    struct err err;
-    json_t *chain = NULL;
-    mem_auto char *command = mem_printf("list chain %s postrouting", f->name);
-    return nft_list(&chain, command, &err) ? NULL : chain;
+    json_auto_t *handles = nft_table_handles();
+    return json_incref(json_at(handles, f->name));
 }
 
 /* What the process before this one has left; NULL: nothing. */
@@ -204,9 +203,9 @@ static int send_all(struct family *f, struct err *err)
     int rc = send_changes(f, found, err);
     if (rc && found)
         rc = send_changes(f, NULL, err);
-    replace(&f->entrance, rc ? NULL : list_entrance(f));
-    if (!rc && !f->entrance && nft_changes_of_others() != others)
-        f->entrance = json_null(); /* gone already: no later look will find the same */
+    replace(&f->handle, rc ? NULL : find_handle(f));
+    if (!rc && !f->handle && nft_changes_of_others() != others)
+        f->handle = json_null(); /* gone already: no later look will find the same */
     return rc;
 }
 
@@ -263,13 +262,33 @@ int rules_apply(struct rules *r, struct err *err)
     return rc;
 }
 
-/* What cannot be told is not lost: to apply it again would be a change to look after, without end. */
+/* The chain RULESET_HOLD gets its rule by other means. What cannot be read counts as intact. */
+static bool has_all_rules(const struct family *f)
+{
+    static const char prefix[] = "chain ";
+    json_auto_t *rules = NULL;
+    const char *key;
+    json_t *text;
+    if (!f->applied.table ||
+        nft_foreign_rules(&rules, f->scope.ip, f->scope.options->table, &(struct err){0}))
+        return true;
+    json_object_foreach(f->applied.table, key, text)
+    {
+        const char *chain = strncmp(key, prefix, strlen(prefix)) ? NULL : key + strlen(prefix);
+        if (chain && strcmp(chain, RULESET_HOLD) != 0 &&
+            json_array_size(json_at(rules, chain)) != table_rule_count(json_or_empty_(text)))
+            return false;
+    }
+    return true;
+}
+
+/* A table whose handle could never be read is not lost: to apply it again would go on without end. */
 bool rules_lost(struct rules *r)
 {
     bool lost = false;
     for (struct family *f = r->families; f < r->families + r->count; f++) {
-        json_auto_t *now = f->entrance ? list_entrance(f) : NULL;
-        if (f->entrance && !json_equal(now, f->entrance)) {
+        json_auto_t *now = f->handle ? find_handle(f) : NULL;
+        if (f->handle && (!json_equal(now, f->handle) || !has_all_rules(f))) {
             forget_applied(f);
             lost = true;
         }

@@ -30,8 +30,8 @@ int rules_apply(struct rules *rules, struct err *err);
 /* After rules_apply: a new result for proxy_on_demand. */
 json_t *rules_on_demand(const struct rules *rules);
 
-/* Whether somebody has removed what was applied, as `nft flush ruleset` does. Then it is to be applied again.
- */
+/* Whether somebody has removed or replaced a table, or changed the number of rules in one of its chains. Then
+ * it is to be applied again. */
 bool rules_lost(struct rules *rules);
 
 /* Of several nodes' tables on one host the first one decides, and that of a node which has ended is not kept

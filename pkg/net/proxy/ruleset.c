@@ -15,6 +15,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/ports.h"
 #include "object/storage.h"
 
 #include <netinet/in.h>
@@ -51,6 +52,7 @@ static void add_sets(json_t *t, const struct ruleset_scope *s)
 {
     table_set(t, "service_ips", "%s . inet_proto . inet_service : verdict", s->type);
     table_set(t, "outer_ips", "%s . inet_proto . inet_service : verdict", s->type);
+    table_set(t, "ingress_ips", "%s . inet_service : verdict", s->type);
     table_set(t, "pool_ips", "%s", s->type);
     table_set(t, "service_node_ports", "inet_proto . inet_service : verdict");
     table_set(t, "balancer_ports", "inet_proto . inet_service : verdict");
@@ -97,6 +99,7 @@ static void add_destinations(json_t *t, const struct ruleset_scope *s)
     if (s->dns)
         add_dns(t, s);
     table_rule(t, "services", "%s daddr . meta l4proto . th dport vmap @outer_ips", s->ip);
+    table_rule(t, "services", "%s saddr %s %s daddr . tcp dport vmap @ingress_ips", s->ip, s->cluster, s->ip);
     /* A translation that changes nothing: it keeps node ports and hostPorts from applying. */
     table_rule(t, "services", "%s daddr @pool_ips dnat to %s daddr", s->ip, s->ip);
     table_rule(t, "services", "%s daddr != %s fib daddr type local jump node_ports", s->ip, loopback(s));
@@ -106,6 +109,7 @@ static void add_destinations(json_t *t, const struct ruleset_scope *s)
     table_rule(t, "prerouting", "jump services");
     table_chain(t, "output", "nat hook output priority -100");
     table_rule(t, "output", "jump services");
+    table_rule(t, "output", "%s daddr . tcp dport vmap @ingress_ips", s->ip);
     if (s->family == IP_V6) /* nothing from ::1 can leave the host */
         return;
     /* Only node ports: a load balancer may have any port, also that of the runtime or the host's resolver. */
@@ -123,6 +127,29 @@ static void add_pool_hooks(json_t *t, const struct ruleset_scope *s)
     table_rule(t, "pool_output", "%s daddr @pool_ips jump services", s->ip);
 }
 
+/* Adds the rule "daddr NETWORK ACTION" for each of the host's networks in the cluster's ranges. */
+static void add_for_outside(json_t *t, const struct ruleset_scope *s, const char *chain, const char *action)
+{
+    for (size_t i = 0; i < json_array_size(s->options->outside); i++) {
+        const char *network = json_string_value(json_array_get(s->options->outside, i));
+        if (ip_family_of(network) == s->family)
+            table_rule(t, chain, "%s daddr %s %s", s->ip, network, action);
+    }
+}
+
+/* Applications trust their reverse proxy by its address, and expect that of a pod. */
+static void add_ingress_source(json_t *t, const struct ruleset_scope *s)
+{
+    static const char chain[] = "ingress_source";
+    if (!*s->pods || !s->options->ingress_user)
+        return;
+    table_rule(t, "postrouting", "meta skuid %u %s saddr != %s %s daddr %s jump %s", s->options->ingress_user,
+               s->ip, s->cluster, s->ip, s->cluster, chain);
+    add_for_outside(t, s, chain, "return");
+    table_rule(t, chain, "%s daddr != %s snat to %.*s fully-random", s->ip, s->pods,
+               (int)strcspn(s->pods, "/"), s->pods);
+}
+
 static void add_masquerading(json_t *t, const struct ruleset_scope *s)
 {
     static const char chain[] = "postrouting";
@@ -136,12 +163,18 @@ static void add_masquerading(json_t *t, const struct ruleset_scope *s)
     for (size_t i = 0; *s->pods && i < 2 && tunnels[i]; i++)
         table_rule(t, chain, "oifname \"%s\" %s saddr != %s snat to %.*s fully-random", tunnels[i], ip,
                    s->pods, (int)strcspn(s->pods, "/"), s->pods);
+    add_ingress_source(t, s);
     table_rule(t, chain, "ct status dnat %s saddr . %s daddr @hairpin masquerade", ip, ip);
     if (*s->pods && s->options->bridge_bypasses)
         table_rule(t, chain, "ct status dnat %s saddr %s %s daddr %s masquerade", ip, s->pods, ip, s->pods);
     if (*s->pods)
         table_rule(t, chain, "%s saddr %s %s daddr != { %s, %s } masquerade", ip, s->pods, ip, s->cluster,
                    s->family == IP_V6 ? "fe80::/10, ff00::/8" : "224.0.0.0/4");
+    if (*s->pods) {
+        mem_auto char *of_pods =
+            mem_printf("%s saddr %s %s daddr != %s masquerade", ip, s->pods, ip, s->pods);
+        add_for_outside(t, s, chain, of_pods);
+    }
     table_rule(t, chain, "meta mark and %#x == 0 return", RULESET_MASQUERADE);
     table_rule(t, chain, "meta mark set meta mark xor %#x", RULESET_MASQUERADE);
     table_rule(t, chain, "masquerade fully-random");
@@ -155,12 +188,13 @@ static void add_export_protection(json_t *t)
     table_chain(t, "filter_postrouting", "filter hook postrouting priority 101");
     table_rule(t, "filter_postrouting",
                "ct status snat ct direction original tcp sport < %d tcp dport %d-%d drop", IPPORT_RESERVED,
-               STORAGE_SHARE_PORT_FIRST, STORAGE_SHARE_PORT_LAST);
+               PORT_SHARES_FIRST, PORT_SHARES_LAST);
 }
 
 static void add_refusals(json_t *t, const struct ruleset_scope *s)
 {
     table_rule(t, "refuse", "%s daddr . meta l4proto . th dport @dead_services reject", s->ip);
+    add_for_outside(t, s, "refuse", "return");
     if (*s->services)
         table_rule(t, "refuse", "%s daddr %s reject", s->ip, s->services);
     table_chain(t, "filter_input", "filter hook input priority 0");

@@ -5,6 +5,7 @@
  *     ruleset.c           what is always there: the hooks, the maps that lead to Services, masquerading, DNS
  *     ruleset_service.c   the chains and elements of one Service
  *     ruleset_return.c    the return path of connections that preserve the client's source IP
+ *     ruleset_ingress.c   the ExternalIPs of the built-in ingress
  *     ruleset_policy.c    NetworkPolicies
  */
 #ifndef KATENA_PROXY_RULESET_H
@@ -54,7 +55,11 @@ struct ruleset_options {
     int api_port;
     const char *tunnel;    /* the name that the interface of tun.h has when it is there; may be NULL */
     const char *wireguard; /* the same for the device of wireguard.h */
-    uint16_t queue;        /* the number of the queue of RULESET_HOLD */
+    /* An array of the host's networks within the cluster's ranges, which count as outside. May be NULL. */
+    const json_t *outside;
+    /* What this user sends to the pods of other nodes comes from the node's pod network. 0: nobody's does. */
+    uint32_t ingress_user;
+    uint16_t queue; /* the number of the queue of RULESET_HOLD */
 };
 
 /* The options for one family. */
@@ -78,6 +83,8 @@ json_t *ruleset_policies(const struct ruleset_scope *scope, const struct proxy_m
 json_t *ruleset_return(const struct ruleset_scope *scope, const struct proxy_model *m, const json_t *ways);
 /* For such a part with ways: has a chain return where the client may be a node. */
 void ruleset_return_spare_nodes(json_t *table, const char *chain, const struct ruleset_scope *scope);
+/* Adds to a part what leads to the ingress. */
+void ruleset_add_ingress(json_t *table, const struct ruleset_scope *scope, const struct proxy_model *m);
 
 /* Where the ports of Services with a protocol are, and what they lead to; shares nothing with the model:
  *     destinations   "IP . PORT" or, at all addresses of the host, " . PORT", to "ns/name:port"

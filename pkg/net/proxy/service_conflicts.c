@@ -3,6 +3,7 @@
 
 #include "base/ip_lenient.h"
 #include "base/mem.h"
+#include "base/ports.h"
 #include "codec/json.h"
 #include "object/pod_ranges.h"
 
@@ -75,24 +76,28 @@ static void claim(json_t *claims, const char *address, const char *protocol, int
                             json_sprintf("katena itself (%s)", use));
 }
 
-/* ports: [{use, port}], of TCP. */
+/* ports: [{use, port, protocol}]; without a protocol, of TCP. */
 static void claim_ports(json_t *claims, const char *address, const json_t *ports)
 {
     json_t *port;
     size_t i;
-    json_array_foreach(ports, i, port)
-        claim(claims, address, "tcp", number_at(port, "port"), json_str_or_empty(port, "use"));
+    json_array_foreach(ports, i, port) claim(claims, address, json_str(port, "protocol") ?: "tcp",
+                                             number_at(port, "port"), json_str_or_empty(port, "use"));
 }
 
-static void claim_as_this_node(const struct claims *c, const char *address)
+static void claim_rows(const struct claims *c, const char *address, const struct ports_node *node)
 {
-    claim(c->own, address, "tcp", c->host->options->api_port, "api");
-    claim(c->own, address, "tcp", c->host->options->peer_port, "peers");
+    struct port_use ports[PORTS_MAX];
+    size_t count = ports_of(ports, node);
+    for (size_t i = 0; i < count; i++)
+        if (ports[i].flags & PORT_RESERVED)
+            claim(c->own, address, ports[i].protocol, ports[i].first, ports[i].name);
 }
 
 /* A node that does not say which ports it has is taken to have those of this one. */
 static void claim_for_node(const struct claims *c, const json_t *node)
 {
+    const struct proxy_options *o = c->host->options;
     json_t *item;
     size_t i;
     json_array_foreach(json_at(node, "addresses"), i, item)
@@ -101,8 +106,8 @@ static void claim_for_node(const struct claims *c, const json_t *node)
         json_object_set_new(c->nodes, address, json_true());
         claim_ports(c->own, address, json_at(node, "ownPorts"));
         claim_ports(c->own, address, json_at(node, "ingressPorts"));
-        if (json_array_size(json_at(node, "ownPorts")) == 0)
-            claim_as_this_node(c, address);
+        if (!json_bool_at(node, "namesPorts"))
+            claim_rows(c, address, &(struct ports_node){.api = o->api_port, .peers = o->peer_port});
     }
 }
 
@@ -111,9 +116,11 @@ static void claim_for_host(const struct claims *c, const char *address, json_t *
 {
     const struct proxy_options *o = c->host->options;
     json_object_set_new(c->nodes, address, json_true());
-    claim_as_this_node(c, address);
-    claim(c->own, address, "tcp", o->dns_port, "dns");
-    claim(c->own, address, "udp", o->dns_port, "dns");
+    claim_rows(
+        c, address,
+        &(struct ports_node){
+            .api = o->api_port, .peers = o->peer_port, .kubelet = o->kubelet_port, .dns = o->dns_port});
+    claim_ports(c->own, address, json_at(c->model->nodes, o->node_name, "ownPorts"));
     claim_ports(of_ingress, address, json_at(c->model->nodes, o->node_name, "ingressPorts"));
 }
 
@@ -241,7 +248,10 @@ static char *holder_of(const struct check *s, const char *address, const char *k
 static void check_port(struct check *s, const char *address, const char *protocol, int port, bool external)
 {
     char key[DESTINATION_MAX];
-    mem_auto char *holder = holder_of(s, address, destination(key, address, protocol, port), external);
+    const char *reserved = json_at(s->claims->nodes, address) ? ports_always_reserved(protocol, port) : NULL;
+    destination(key, address, protocol, port);
+    mem_auto char *holder =
+        reserved ? mem_printf("katena itself (%s)", reserved) : holder_of(s, address, key, external);
     if (holder)
         close_key(s, key, "PortTaken",
                   json_sprintf("port %d/%s of %s is in use by %s, and is not routed to this Service", port,

@@ -45,6 +45,14 @@ void table_rule(json_t *table, const char *chain, const char *format, ...)
     json_object_set_new(table, key, json_sprintf("%s%s\n", before ? before : "\n", json_or_empty_(rule)));
 }
 
+size_t table_rule_count(const char *chain)
+{
+    size_t count = 0;
+    for (const char *end = strchr(chain, '\n'); end && end[1]; end = strchr(end + 1, '\n'))
+        count += end[1] != '\n';
+    return count;
+}
+
 void table_set(json_t *table, const char *set, const char *format, ...)
 {
     va_list args;

@@ -28,6 +28,8 @@ void table_chain(json_t *table, const char *chain, const char *hook);
 /* Appends a rule to a chain, which is made without a hook where it is missing. */
 void table_rule(json_t *table, const char *chain, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Of the value of a "chain NAME". */
+size_t table_rule_count(const char *chain);
 /* Makes a set of this type; or a map, when the type has a colon. */
 void table_set(json_t *table, const char *set, const char *format, ...) __attribute__((format(printf, 3, 4)));
 bool table_has_set(const json_t *table, const char *set);

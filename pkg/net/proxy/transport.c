@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/neighbour.h"
+#include "base/ports.h"
 #include "codec/json.h"
 #include "proxy/host_settings.h"
 #include "proxy/wireguard.h"
@@ -148,7 +149,7 @@ struct transport *transport_new(const struct proxy_options *options, struct path
     if (options->wireguard) {
         t->mtu = wireguard_mtu(t->mtu);
         t->device = device;
-        t->wireguard = wireguard_new(device, options->data_dir, t->mtu, WIREGUARD_PORT);
+        t->wireguard = wireguard_new(device, options->data_dir, t->mtu, PORT_WIREGUARD);
     }
     return t;
 }

@@ -7,7 +7,6 @@
 
 #include "proxy/routes.h"
 
-#define WIREGUARD_PORT 51820
 #define WIREGUARD_KEY_SIZE 32
 
 /* ---- wireguard_key.c: any thread or process ---- */

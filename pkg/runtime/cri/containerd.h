@@ -56,9 +56,22 @@ const char *containerd_endpoint(const struct containerd *c);
 /* The same for who has only the data directory. The caller's. */
 char *containerd_socket(const char *data_dir);
 
-/* Opens the hostPorts of running pods again, after somebody has removed their rules. Takes a moment for each
- * pod that has some; on any thread. */
-void containerd_restore_ports(const char *data_dir);
+/* Compares the rules of hostPorts with the pods that run, restores those that are missing, and removes those
+ * of pods that are gone. last is the previous result, or NULL. Without pods that have hostPorts it reads the
+ * rules only if there may be some. The result is the caller's:
+ *
+ *     ports      those that are open, as in host_ports_wanted
+ *     missing    the sandboxes whose rules are missing, but which may be stopping: the next call decides
+ *     repaired   true if it has changed something
+ *     error      why it could not
+ *
+ * Takes a moment for each pod that it repairs. Any thread, as the next two. */
+json_t *containerd_repair_ports(const char *data_dir, const char *pod_cidr, const json_t *last,
+                                bool may_have_rules);
+/* The names of the pods' interfaces on the host: an array, the caller's. */
+json_t *containerd_pod_links(const char *data_dir);
+/* The directory with a file for each address that a pod has. The caller's. */
+char *containerd_reservations(const char *data_dir);
 
 /* Ends the supervision and frees c; containerd, the shims and the containers go on. NULL is fine. */
 void containerd_release(struct containerd *c);

@@ -25,7 +25,7 @@
 #include <unistd.h>
 
 /* Of a pod whose plugin is gone. Its namespace may lie outside the data directory. */
-static void release_network(const char *path, const json_t *note, const char *unused)
+static void release_network(const char *path, const json_t *note, const void *unused)
 {
     (void)unused;
     const char *network = containerd__noted_network(note);
@@ -125,8 +125,9 @@ json_t *containerd_shims(const char *data_dir)
 }
 
 /* host-local has a file for each address, which begins with the ID of the sandbox. */
-static void release_lost_network(const char *path, const json_t *note, const char *data_dir)
+static void release_lost_network(const char *path, const json_t *note, const void *arg)
 {
+    const char *data_dir = arg;
     const json_t *ips = json_at(note, "result", "ips");
     const char *id = json_str_or_empty(note, "containerId");
     containerd__close_noted_ports(path, note);

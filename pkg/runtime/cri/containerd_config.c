@@ -262,6 +262,17 @@ static void config_text(struct buf *out, const struct containerd__paths *paths,
     handlers_text(out, paths, data_dir);
 }
 
+/* The last address is left for the node's self-test (host/pod_bridge.h). */
+static json_t *address_range(const char *subnet)
+{
+    struct ip network;
+    char end[IP_TEXT_MAX];
+    ip_parse_network(&network, subnet);
+    int bits = ip_family_bits(network.family);
+    const struct ip last = ip_part(&network, bits, ip_part_count(&network, bits) - 3);
+    return json_pack("[{s:s, s:s}]", "subnet", subnet, "rangeEnd", ip_print(end, &last));
+}
+
 /* A bridge of the node with addresses by host-local; what leaves the cluster's network is masqueraded by the
  * service proxy's rules, since the plugin would do it between nodes, too; hairpin lets a pod reach itself
  * through a service; portmap serves hostPort. */
@@ -272,7 +283,7 @@ static void cni_text(struct buf *out, const struct containerd_options *options, 
     for (enum ip_family family = IP_V4; family <= IP_V6; family++) {
         if (!ip_network_of(subnet, options->pod_cidr, family))
             continue;
-        json_array_append_new(ranges, json_pack("[{s:s}]", "subnet", subnet));
+        json_array_append_new(ranges, address_range(subnet));
         json_array_append_new(routes, json_pack("{s:s}", "dst", family == IP_V6 ? "::/0" : "0.0.0.0/0"));
     }
     json_auto_t *network =

@@ -74,8 +74,8 @@ void containerd__release_results(const char *data_dir);
 char *containerd__own_results(const char *data_dir); /* the caller frees */
 /* Calls fn for the notes, of all runtimes of the host, whose names (NETWORK-SANDBOX-INTERFACE) match. */
 void containerd__each_note(const struct containerd__paths *paths, const char *pattern,
-                           void (*fn)(const char *path, const json_t *note, const char *arg),
-                           const char *arg);
+                           void (*fn)(const char *path, const json_t *note, const void *arg),
+                           const void *arg);
 const char *containerd__noted_network(const json_t *note); /* the path of the namespace; "": none */
 
 /* host_ports.c: takes the rules and the notes of the pods on a bridge away. */

@@ -67,7 +67,7 @@ void containerd__release_results(const char *data_dir)
 }
 
 void containerd__each_note(const struct containerd__paths *paths, const char *pattern,
-                           void (*fn)(const char *path, const json_t *note, const char *arg), const char *arg)
+                           void (*fn)(const char *path, const json_t *note, const void *arg), const void *arg)
 {
     char *own mem_auto = mem_printf("%s/results", paths->results);
     const char *place = access(own, F_OK) == 0 ? own : CONTAINERD__RESULTS "/results";

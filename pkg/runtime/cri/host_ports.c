@@ -1,6 +1,6 @@
 /*
- * Restores the firewall rules of hostPorts. CNI's portmap creates them only once, when a pod's network is set
- * up. After a flush of the firewall, portmap is run again with the input that containerd gave it, taken from
+ * Repairs the firewall rules of hostPorts. CNI's portmap creates them only once, when a pod's network is set
+ * up. Where they are missing, portmap is run again with the input that containerd gave it, taken from
  * libcni's cached result for each pod. The same results are used to remove the rules when other plugins take
  * over, which would not remove them.
  */
@@ -9,7 +9,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/portable.h"
+#include "base/subprocess.h"
 #include "codec/json.h"
+#include "cri/host_ports_plan.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,6 +22,7 @@
 #include <unistd.h>
 
 #define NOTES "katena-*"
+#define LIST_TIMEOUT_US 20000000
 
 /* Otherwise the pod is another node's. */
 static bool is_on_bridge(const json_t *note, const char *bridge)
@@ -83,25 +86,157 @@ static bool run_plugin(const char *command, const json_t *note)
     return status == 0;
 }
 
-/* One pod's ports. When the pod goes meanwhile, its note has gone behind its rules. */
-static void restore(const char *path, const json_t *note, const char *bridge)
+/* ---- the node's pods ---- */
+
+struct gathering {
+    const char *bridge;
+    json_t *notes;
+};
+
+static void gather_note(const char *path, const json_t *note, const void *arg)
 {
-    if (!is_on_bridge(note, bridge) || !has_ports(note) || access(containerd__noted_network(note), F_OK) != 0)
-        return;
-    if (!run_plugin("ADD", note))
-        log_warn("containerd", "cannot reopen the host ports of a pod (%s)", path);
-    if (access(path, F_OK) != 0)
-        run_plugin("DEL", note);
+    const struct gathering *gathering = arg;
+    (void)path;
+    if (is_on_bridge(note, gathering->bridge) && access(containerd__noted_network(note), F_OK) == 0)
+        json_array_append(gathering->notes, (json_t *)note);
 }
 
-void containerd_restore_ports(const char *data_dir)
+/* The cached results of the sandboxes that run, in a new array. */
+static json_t *running_pods(const char *data_dir)
 {
     struct containerd__paths paths;
     containerd__paths_init(&paths, data_dir);
     char *bridge mem_auto = containerd__read_file(paths.bridge);
+    const struct gathering gathering = {bridge, json_array()};
     if (bridge)
-        containerd__each_note(&paths, NOTES, restore, bridge);
+        containerd__each_note(&paths, NOTES, gather_note, &gathering);
     containerd__paths_free(&paths);
+    return gathering.notes;
+}
+
+json_t *containerd_pod_links(const char *data_dir)
+{
+    json_auto_t *notes = running_pods(data_dir);
+    json_t *names = json_array(), *note, *interface;
+    size_t i, k;
+    json_array_foreach(notes, i, note)
+    {
+        json_array_foreach(json_at(note, "result", "interfaces"), k, interface)
+        {
+            if (!strncmp(json_str_or_empty(interface, "name"), "veth", 4) && !json_str(interface, "sandbox"))
+                json_array_append(names, json_at(interface, "name"));
+        }
+    }
+    return names;
+}
+
+char *containerd_reservations(const char *data_dir)
+{
+    return mem_printf("%s/cni/networks/katena", data_dir);
+}
+
+/* ---- repairs ---- */
+
+struct repair {
+    const char *data_dir;
+    const struct ip *network; /* of the node's pods, in one family */
+    const json_t *last;
+    json_t *rules, *result;
+};
+
+static json_t *read_rules(enum ip_family family, struct err *err)
+{
+    const char *const argv[] = {
+        "/bin/sh", "-c", family == IP_V6 ? "exec ip6tables -w 5 -t nat -S" : "exec iptables -w 5 -t nat -S",
+        NULL};
+    mem_auto char *path = mem_printf("PATH=%s", portable_system_path());
+    const char *const env[] = {path, NULL};
+    buf_auto struct buf listing = BUF_INIT;
+    const struct subprocess_call call = {.argv = argv, .env = env, .timeout_us = LIST_TIMEOUT_US};
+    return subprocess_run(&call, &listing, err) ? NULL : host_ports_read_rules(buf_str(&listing));
+}
+
+static void note_outcome(const struct repair *r, bool succeeded, const char *failure)
+{
+    if (succeeded)
+        json_object_set_new(r->result, "repaired", json_true());
+    else
+        json_set_str(r->result, "error", failure);
+}
+
+/* A sandbox reserves its address before it gets rules, and releases it after they are gone. So rules without
+ * that reservation are not those of a sandbox that is starting or stopping. */
+static bool is_stale(const struct repair *r, const char *sandbox, const char *ip)
+{
+    struct ip address;
+    if (!ip_parse(&address, ip) || !ip_within(&address, r->network))
+        return false;
+    mem_auto char *dir = containerd_reservations(r->data_dir), *path = mem_printf("%s/%s", dir, ip);
+    mem_auto char *holder = containerd__read_file(path);
+    return !holder || strncmp(holder, sandbox, strlen(sandbox)) != 0;
+}
+
+static bool is_running(const json_t *notes, const char *sandbox)
+{
+    for (size_t i = 0; i < json_array_size(notes); i++)
+        if (!strcmp(json_str_or_empty(json_array_get(notes, i), "containerId"), sandbox))
+            return true;
+    return false;
+}
+
+/* The plugin removes all rules of a sandbox, but only if it is given some port. */
+static void remove_stale(const struct repair *r, const json_t *notes)
+{
+    const char *sandbox;
+    json_t *rules;
+    json_object_foreach(json_at(r->rules, "sandboxes"), sandbox, rules)
+    {
+        if (is_running(notes, sandbox) || !is_stale(r, sandbox, json_str(rules, "ip")))
+            continue;
+        json_auto_t *note =
+            json_pack("{ss ss ss s{ss} s{s[{si si ss}]}}", "containerId", sandbox, "ifName", "eth0",
+                      "networkName", "katena", "result", "cniVersion", "0.4.0", "capabilityArgs",
+                      "portMappings", "hostPort", 1, "containerPort", 1, "protocol", "tcp");
+        note_outcome(r, run_plugin("DEL", note),
+                     "the rules of a hostPort whose pod is gone cannot be removed");
+    }
+}
+
+/* The rules of a sandbox that is stopping go before its cached result, so they have to be missing twice. */
+static void restore(const struct repair *r, const json_t *note)
+{
+    const char *sandbox = json_str_or_empty(note, "containerId");
+    json_auto_t *wanted = host_ports_wanted(note, r->network->family);
+    if (host_ports_are_open(r->rules, sandbox, wanted))
+        json_array_extend(json_at(r->result, "ports"), wanted);
+    else if (json_bool_at(r->rules, "shared") && !json_at(r->last, "missing", sandbox))
+        json_object_set_new(json_at(r->result, "missing"), sandbox, json_true());
+    else
+        note_outcome(r, run_plugin("ADD", note), "the rules of a pod's hostPorts cannot be restored");
+}
+
+json_t *containerd_repair_ports(const char *data_dir, const char *pod_cidr, const json_t *last,
+                                bool may_have_rules)
+{
+    json_auto_t *notes = running_pods(data_dir);
+    json_t *result = json_pack("{s[] s{}}", "ports", "missing");
+    struct ip_pair networks;
+    struct err err;
+    bool wanted = false;
+    for (size_t i = 0; i < json_array_size(notes); i++)
+        wanted |= has_ports(json_array_get(notes, i));
+    ip_pair_parse_networks(&networks, pod_cidr);
+    for (size_t k = 0; (wanted || may_have_rules) && k < networks.count; k++) {
+        json_auto_t *rules = read_rules(networks.items[k].family, &err);
+        const struct repair r = {data_dir, &networks.items[k], last, rules, result};
+        if (!rules && wanted)
+            json_object_set_new(result, "error",
+                                json_sprintf("the rules of hostPorts cannot be read: %.300s", err.message));
+        remove_stale(&r, notes);
+        for (size_t i = 0; rules && i < json_array_size(notes); i++)
+            restore(&r, json_array_get(notes, i));
+    }
+    return result;
 }
 
 bool containerd__close_noted_ports(const char *path, const json_t *note)
@@ -112,7 +247,7 @@ bool containerd__close_noted_ports(const char *path, const json_t *note)
     return closed;
 }
 
-static void close_ports(const char *path, const json_t *note, const char *bridge)
+static void close_ports(const char *path, const json_t *note, const void *bridge)
 {
     if (is_on_bridge(note, bridge) && containerd__close_noted_ports(path, note))
         unlink(path);

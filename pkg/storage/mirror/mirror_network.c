@@ -2,6 +2,7 @@
 #include "mirror/mirror_network.h"
 
 #include "base/mem.h"
+#include "base/ports.h"
 #include "codec/json.h"
 #include "object/storage.h"
 #include "host/netlink_request.h"
@@ -121,7 +122,7 @@ int mirror_network_apply(struct mirror_network *n, const json_t *links, struct e
                             json_pack("{ss si s[o]}", "endpoint", json_str_or_empty(link, "address"),
                                       "keepalive", KEEPALIVE_S, "networks", json_sprintf("%s/32", peer)));
     }
-    n->wireguard = n->wireguard ?: wireguard_new(DEVICE, n->dir, MTU, MIRROR_NETWORK_PORT);
+    n->wireguard = n->wireguard ?: wireguard_new(DEVICE, n->dir, MTU, PORT_MIRRORS);
     if (wireguard_apply(n->wireguard, peers, err))
         return err->code;
     const char *peer;

@@ -12,8 +12,6 @@
 
 #include <jansson.h>
 
-#define MIRROR_NETWORK_PORT 51822 /* UDP */
-
 struct mirror_network;
 
 /* The private key is in dir. */

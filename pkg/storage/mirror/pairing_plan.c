@@ -3,6 +3,7 @@
 
 #include "base/fnv.h"
 #include "base/mem.h"
+#include "base/ports.h"
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "client/partition.h"
@@ -159,7 +160,7 @@ static const char *refusal_of(const struct pairing_view *v)
         return json_str_or_empty(report, "problem");
     return v->awaited_us >= PAIRING_CONNECT_US
                ? json_str(report, "problem")
-                     ?: "there is no connection to it over UDP port " TEXT_OF(MIRROR_NETWORK_PORT)
+                     ?: "there is no connection to it over UDP port " TEXT_OF(PORT_MIRRORS)
                : NULL;
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/file.h"
 #include "base/ip.h"
+#include "base/listener.h"
 #include "base/mem.h"
 #include "base/mounts.h"
 #include "base/subprocess.h"
@@ -129,6 +130,14 @@ static bool is_listening(const json_t *export)
     return is_taken;
 }
 
+/* Otherwise another program's socket would be taken for that of the server. */
+static int check_port(const json_t *export, struct err *err)
+{
+    int port = (int)json_int_or(0, export, "port");
+    mem_auto char *holder = is_listening(export) ? listener_of(port) : NULL;
+    return holder ? err_set(err, ERR_CONFLICT, "port %d of the export is in use by %s", port, holder) : 0;
+}
+
 /* It becomes a daemon before it reads its configuration. */
 static int await_start(const struct instance *g, const json_t *export, struct err *err)
 {
@@ -181,7 +190,7 @@ int ganesha_serve(const char *data_dir, const char *volume, const json_t *export
     if (!ip_parse(&(struct ip){0}, json_str_or_empty(export, "address")) || strpbrk(g.dir, "\"\\"))
         return err_set(err, ERR_INVALID, "the address of the node or the path %s cannot be exported", g.dir);
     stop(&g);
-    if (ganesha_check(err) || volume_make_dirs(g.point, 0700, err) ||
+    if (check_port(export, err) || ganesha_check(err) || volume_make_dirs(g.point, 0700, err) ||
         file_replace(g.config, config, strlen(config), err))
         return err->code;
     if (symlink(launch.path, g.link) != 0)

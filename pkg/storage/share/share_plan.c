@@ -2,6 +2,7 @@
 #include "share/share_plan.h"
 
 #include "base/ip.h"
+#include "base/ports.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/network.h"
@@ -44,15 +45,14 @@ static bool is_leaving(const struct share_view *v)
 /* 0: all are taken. */
 static int free_port(const struct share_view *v)
 {
-    bool taken[STORAGE_SHARE_PORT_LAST - STORAGE_SHARE_PORT_FIRST + 1] = {0};
+    bool taken[PORT_SHARES_LAST - PORT_SHARES_FIRST + 1] = {0};
     for (size_t i = 0; i < json_array_size(v->volumes); i++) {
         json_auto_t *other = storage_share_of(json_array_get(v->volumes, i));
         if (!strcmp(json_str_or_empty(other, "node"), local_volume_node(v->volume)))
-            taken[(uint64_t)(json_int_or(0, other, "port") - STORAGE_SHARE_PORT_FIRST) % sizeof(taken)] =
-                true;
+            taken[(uint64_t)(json_int_or(0, other, "port") - PORT_SHARES_FIRST) % sizeof(taken)] = true;
     }
     const bool *found = memchr(taken, false, sizeof(taken));
-    return found ? STORAGE_SHARE_PORT_FIRST + (int)(found - taken) : 0;
+    return found ? PORT_SHARES_FIRST + (int)(found - taken) : 0;
 }
 
 /* A pod counts once its kubelet has reported, so its node runs a release that keeps its other pods out. */

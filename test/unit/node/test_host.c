@@ -2,6 +2,7 @@
 #include "unit.h"
 
 #include "base/mem.h"
+#include "host/pod_bridge.h"
 #include "node/node_internal.h"
 
 static void networks_follow_the_options(void **state)
@@ -56,22 +57,12 @@ static void bridges_of_two_nodes_differ(void **state)
 {
     (void)state;
     char a[16], b[16], standard[16];
-    node_bridge_name(a, "/srv/a");
-    node_bridge_name(b, "/srv/b");
-    node_bridge_name(standard, "/var/lib/katena");
+    pod_bridge_name(a, "/srv/a");
+    pod_bridge_name(b, "/srv/b");
+    pod_bridge_name(standard, "/var/lib/katena");
     assert_string_not_equal(a, b);
     assert_string_equal(standard, "katena0");
     assert_true(strlen(a) < 16);
-}
-
-static void a_network_that_an_interface_has_is_taken(void **state)
-{
-    (void)state;
-    char interface[IFNAMSIZ];
-    assert_true(node_network_taken(interface, "127.0.0.0/24", "katena0"));
-    assert_string_equal(interface, "lo");
-    assert_false(node_network_taken(interface, "127.0.0.0/24", "lo"));
-    assert_false(node_network_taken(interface, "203.0.113.0/24", "katena0"));
 }
 
 static void the_default_name_is_a_node_name(void **state)
@@ -87,7 +78,6 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(networks_follow_the_options),
     cmocka_unit_test(first_service_address_follows_the_network),
     cmocka_unit_test(bridges_of_two_nodes_differ),
-    cmocka_unit_test(a_network_that_an_interface_has_is_taken),
     cmocka_unit_test(the_default_name_is_a_node_name),
 };
 

@@ -8,6 +8,7 @@
 #include "client/kube.h"
 #include "codec/json.h"
 #include "helpers/network.h"
+#include "host/host_ranges.h"
 #include "object/condition.h"
 #include "object/pod_ranges.h"
 
@@ -161,15 +162,33 @@ static int read_taken(const struct claim *claim, json_t *taken, struct err *err)
     return rc;
 }
 
+/* A LAN that is as wide as the range leaves no choice, so then only the host's own addresses count. */
+static bool is_used_by_host(const struct host_state *host, const struct ip *range, const char *cidr)
+{
+    struct ip network;
+    ip_parse_network(&network, cidr);
+    for (size_t i = 0; i < host->route_count; i++) {
+        const struct ip *lan = &host->routes[i].network;
+        if (lan->bits > range->bits && ip_within(&network, lan) &&
+            host_route_collides(host, &host->routes[i], range) && host_depends_on(host, lan))
+            return true;
+    }
+    return host_depends_on(host, &network);
+}
+
 static int take_first_free(const struct claim *claim, char out[POD_NETWORK_MAX], struct err *err)
 {
     json_auto_t *taken = json_object();
+    host_state_auto struct host_state host;
+    host_state_read(&host, &(struct err){0});
     int rc = read_taken(claim, taken, err);
     for (size_t k = 0; k < claim->ranges.count; k++) {
         const struct ip_pair *range = &claim->ranges.items[k];
         for (uint32_t i = 0; !rc && i < pod_range_capacity(range); i++) {
             print_network(out, range, i);
-            enum outcome outcome = json_object_get(taken, out) ? CLAIM_TAKEN : take(claim, out, err);
+            enum outcome outcome = json_object_get(taken, out) || is_used_by_host(&host, range->items, out)
+                                       ? CLAIM_TAKEN
+                                       : take(claim, out, err);
             if (outcome == CLAIM_OURS)
                 return 0;
             if (outcome == CLAIM_FAILED)

@@ -1,6 +1,7 @@
 /*
  * Pod CIDR allocation: the node takes the first /24 (IPv4) or /64 (IPv6) of the cluster's pod network that no
- * other node has. With dual stack, the second CIDR has the same index as the first.
+ * other node has, and that is not in the allocating host's own network. With dual stack, the second CIDR has
+ * the same index as the first.
  *
  * An allocation is a Lease in kube-node-lease, named after the CIDR ("pods-10.42.3.0-24") and owned by the
  * Node. Because of that name, the chain decides a race between two nodes: the later create is refused, and

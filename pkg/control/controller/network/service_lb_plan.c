@@ -3,6 +3,7 @@
 
 #include "base/ip_lenient.h"
 #include "base/mem.h"
+#include "base/ports.h"
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
@@ -82,18 +83,16 @@ json_t *service_lb_host_ports(const json_t *pod)
     return taken;
 }
 
-static json_t *ports_of_node(const char *annotation)
+static json_t *ports_of_node(const json_t *node)
 {
-    json_auto_t *items = network_split(annotation);
-    json_t *taken = json_object(), *item;
-    char what[16], number[6], key[SERVICE_LB_PORT_KEY_MAX];
+    json_auto_t *ports = network_node_ports(node);
+    json_t *taken = json_object(), *port;
     size_t i;
-    json_array_foreach(items, i, item)
+    json_array_foreach(ports, i, port)
     {
-        if (sscanf(json_or_empty_(item), "%15[a-z]=%5[0-9]", what, number) != 2)
-            continue;
-        snprintf(key, sizeof(key), "%s/TCP", number);
-        json_object_set_new(taken, key, json_sprintf("katena itself (%s)", what));
+        mem_auto char *key = mem_printf("%d/%s", (int)json_int_or(0, port, "port"),
+                                        strcmp(json_str(port, "protocol"), "udp") ? "TCP" : "UDP");
+        json_object_set_new(taken, key, json_sprintf("katena itself (%s)", json_str(port, "use")));
     }
     return taken;
 }
@@ -136,7 +135,7 @@ static void gather_nodes(struct plan *plan)
         const char *own = kube_annotation(node, NETWORK_BALANCER), *enabled = kube_label(node, LABEL_ENABLED);
         if (own &&
             (node_is_allowed(node, AGENT_ALLOW_LOAD_BALANCER) || node_is_allowed(node, AGENT_ALLOW_INGRESS)))
-            json_object_set_new(plan->taken, kube_name(node), ports_of_node(own));
+            json_object_set_new(plan->taken, kube_name(node), ports_of_node(node));
         add_ports_of_gateways(json_at(plan->taken, kube_name(node)), node);
         json_object_set_new(plan->ingress, kube_name(node), ports_of_ingress(node));
         plan->only_named |= enabled && !strcmp(enabled, "true");
@@ -157,7 +156,9 @@ static bool take_ports(const struct plan *plan, const json_t *service, const cha
     json_array_foreach(json_at(service, "spec", "ports"), i, port)
     {
         const char *holder = json_str(taken, service_lb_port_key(key, port, "port"));
-        holder = holder ?: json_str(ingress, key);
+        const char *use = ports_always_reserved(strchr(key, '/') + 1, (int)json_int_or(0, port, "port"));
+        mem_auto char *reserved = use ? mem_printf("katena itself (%s)", use) : NULL;
+        holder = holder ?: reserved ?: json_str(ingress, key);
         if (holder && !why->len)
             buf_printf(why, "port %s of node %s is taken by %s", key, node, holder);
         if (holder)

@@ -2,6 +2,7 @@
 #include "diagnosis/core/checks.h"
 
 #include "health/problem.h"
+#include "helpers/network.h"
 
 /* One of the node itself, and not of a claim that it has. */
 static const json_t *problem_of(const struct graph *g, const json_t *node, enum problem_reason reason)
@@ -56,8 +57,21 @@ bool check_node_pressure(struct finding *f, const json_t *node)
                                    : finding_set_cause(f, "DiskPressure", node, what);
 }
 
+/* What a self-test has just found, or else what the Node says. */
+static bool check_network_fault(struct finding *f, const json_t *node)
+{
+    const json_t *tested = problem_of(f->g, node, PROBLEM_NETWORK_FAULT);
+    const json_t *condition = graph_condition(node, NETWORK_FAULT, "True");
+    if (!tested && !condition)
+        return false;
+    f->since_us = json_time(condition, "lastTransitionTime");
+    return finding_cause(f, NETWORK_FAULT, node, "has a fault in its network. %s",
+                         json_str(tested, "detail") ?: json_str_or_empty(condition, "message"));
+}
+
 bool check_node(struct finding *f, const json_t *node)
 {
-    return check_node_down(f, node) || check_node_pressure(f, node) || check_cpu_contention(f, node) ||
+    return check_node_down(f, node) || check_node_pressure(f, node) || check_network_fault(f, node) ||
+           check_cpu_contention(f, node) ||
            check_health_problem(f, node, json_at(graph_observed(f->g, node), "problems"));
 }

@@ -13,7 +13,17 @@
 #include <linux/netlink.h>
 
 static const struct firewall_options options = {
-    .table = "katena-0123abcd", .cluster_cidr = "10.42.0.0/16,fd00:42::/56", .api_port = 6443};
+    .table = "katena-0123abcd", .cluster_cidr = "10.42.0.0/16,fd00:42::/56", .ports.api = 6443};
+
+/* Returns whether it had to change something. */
+static bool open_firewall(const struct firewall_options *with)
+{
+    repairs_auto struct repairs repairs = {0};
+    struct err err = {0};
+    if (firewall_open(with, &repairs, &err))
+        fail_msg("%s", err.message);
+    return repairs.done.len;
+}
 
 /* What a command prints; the caller frees. */
 static char *output_of(const char *command)
@@ -40,9 +50,8 @@ static void check(const char *list, const char *expected)
 {
     struct err err = {0};
     char *before = output_of(list);
-    for (int i = 0; i < 2; i++)
-        if (firewall_open(&options, &err))
-            fail_msg("%s", err.message);
+    open_firewall(&options);
+    assert_false(open_firewall(&options));
     assert_prints(list, expected);
     if (firewall_close(options.table, &err))
         fail_msg("%s", err.message);
@@ -52,8 +61,8 @@ static void check(const char *list, const char *expected)
 
 #define POLICIES(input, forward) "-P INPUT " input "\n-P FORWARD " forward "\n-P OUTPUT ACCEPT\n"
 #define FORWARD_CHAIN                                \
-    "-A katena-0123abcd -s 10.42.0.0/16 -j ACCEPT\n" \
-    "-A katena-0123abcd -d 10.42.0.0/16 -j ACCEPT\n"
+    "-A katena-0123abcd -d 10.42.0.0/16 -j ACCEPT\n" \
+    "-A katena-0123abcd -s 10.42.0.0/16 -j ACCEPT\n"
 #define INPUT_CHAIN                                                                \
     "-A katena-0123abcd-in -s 10.42.0.0/16 -p tcp -m tcp --dport 6443 -j ACCEPT\n" \
     "-A katena-0123abcd-in -i katenam -j ACCEPT\n"
@@ -149,22 +158,78 @@ static void test_legacy(void **state)
 static void test_chains_are_renewed(void **state)
 {
     (void)state;
-    struct err err = {0};
     if (!net_isolate())
         skip();
     net_run("iptables -P INPUT DROP");
-    assert_int_equal(firewall_open(&options, &err), 0);
+    open_firewall(&options);
     struct firewall_options other = options;
-    other.api_port = 7443;
-    other.dns_port = 20053;
+    other.ports.api = 7443;
+    other.ports.dns = 20053;
     other.renew = true;
-    assert_int_equal(firewall_open(&other, &err), 0);
+    open_firewall(&other);
     assert_prints("iptables -S katena-0123abcd-in",
                   "-N katena-0123abcd-in\n"
                   "-A katena-0123abcd-in -s 10.42.0.0/16 -p tcp -m tcp --dport 7443 -j ACCEPT\n"
                   "-A katena-0123abcd-in -s 10.42.0.0/16 -p udp -m udp --dport 20053 -j ACCEPT\n"
                   "-A katena-0123abcd-in -s 10.42.0.0/16 -p tcp -m tcp --dport 20053 -j ACCEPT\n"
                   "-A katena-0123abcd-in -i katenam -j ACCEPT\n");
+}
+
+static void assert_rules(const char *iptables, const char *chain, const char *expected)
+{
+    char command[200];
+    snprintf(command, sizeof(command), "%s -S %s | sed -n 's/.* -j //p' | xargs", iptables, chain);
+    assert_prints(command, expected);
+}
+
+static void change_rules(const char *iptables, const char *script)
+{
+    char command[1024];
+    snprintf(command, sizeof(command), "set -e; t() { %s \"$@\"; }; %s", iptables, script);
+    net_run(command);
+    assert_true(open_firewall(&options));
+    assert_false(open_firewall(&options));
+}
+
+/* The chains and jumps follow from what the firewall has now, whatever it had before. */
+static void follow_changes(const char *iptables)
+{
+    /* ufw lets packets for the host return from a chain that drops the rest. */
+    change_rules(iptables, "t -P INPUT DROP; t -N not-local; t -A INPUT -j not-local; "
+                           "t -A not-local -m addrtype --dst-type LOCAL -j RETURN; t -A not-local -j DROP");
+    assert_rules(iptables, "INPUT", "not-local katena-0123abcd-in\n");
+    assert_rules(iptables, "not-local", "RETURN katena-0123abcd-in DROP\n");
+
+    /* A rule that the administrator appends is not hidden by the jump. */
+    change_rules(iptables, "t -A INPUT -s 10.42.0.9 -j DROP; t -I INPUT -j katena-0123abcd-in");
+    assert_rules(iptables, "INPUT", "not-local DROP katena-0123abcd-in\n");
+
+    change_rules(iptables, "t -F katena-0123abcd-in");
+    assert_rules(iptables, "katena-0123abcd-in", "ACCEPT ACCEPT\n");
+
+    change_rules(iptables, "t -F INPUT; t -A INPUT -j RETURN; t -A INPUT -s 10.42.0.9 -j DROP");
+    assert_rules(iptables, "INPUT", "katena-0123abcd-in RETURN DROP\n");
+}
+
+static void test_changes_of_nftables(void **state)
+{
+    (void)state;
+    if (!net_isolate())
+        skip();
+    follow_changes("iptables");
+}
+
+static void test_changes_of_legacy_tables(void **state)
+{
+    (void)state;
+    if (!net_isolate() || system("iptables-legacy -A OUTPUT -d 10.42.0.2 2>/dev/null") != 0)
+        skip();
+    uint64_t before = firewall_legacy_digest();
+    net_connect("10.42.0.2", 9); /* a counter changes */
+    assert_int_equal(firewall_legacy_digest(), before);
+    net_run("iptables-legacy -R OUTPUT 1 -d 10.42.0.3");
+    assert_int_not_equal(firewall_legacy_digest(), before);
+    follow_changes("iptables-legacy");
 }
 
 static void test_second_family(void **state)
@@ -174,8 +239,8 @@ static void test_second_family(void **state)
         skip();
     net_run("ip6tables -P FORWARD DROP");
     check("ip6tables -S", POLICIES("ACCEPT", "DROP") "-N katena-0123abcd\n-A FORWARD -j katena-0123abcd\n"
-                                                     "-A katena-0123abcd -s fd00:42::/56 -j ACCEPT\n"
-                                                     "-A katena-0123abcd -d fd00:42::/56 -j ACCEPT\n");
+                                                     "-A katena-0123abcd -d fd00:42::/56 -j ACCEPT\n"
+                                                     "-A katena-0123abcd -s fd00:42::/56 -j ACCEPT\n");
 }
 
 /* What lets all packets end there, and what is conditional. */
@@ -191,6 +256,7 @@ static void test_verdicts_of_foreign_rules(void **state)
         {"ct state established accept", ""},
         {"meta mark set 1", ""},
         {"return", "return"},
+        {"fib daddr type local counter return", FIREWALL_MAY_RETURN},
         {"goto other", "goto"},
     };
     const size_t count = sizeof(cases) / sizeof(*cases);
@@ -290,7 +356,7 @@ static void test_contents_of_foreign_tables_do_no_harm(void **state)
     assert_int_equal(nft_list(&own, "list set ip katena-a s", NULL), 0);
     assert_int_equal(json_array_size(json_at(json_array_get(own, 1), "set", "elem")), 1);
 
-    assert_int_equal(firewall_open(&options, &err), 0);
+    open_firewall(&options);
     assert_int_equal(nft_foreign_rules(&opened, "inet", "host", NULL), 0);
     assert_string_equal(json_str_or_empty(json_array_get(json_at(opened, "in"), 0), "target"),
                         "katena-0123abcd-in");
@@ -310,6 +376,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_nftables),
     cmocka_unit_test(test_firewalld),
     cmocka_unit_test(test_legacy),
+    cmocka_unit_test(test_changes_of_nftables),
+    cmocka_unit_test(test_changes_of_legacy_tables),
     cmocka_unit_test(test_chains_are_renewed),
 };
 UNIT_MAIN(tests)

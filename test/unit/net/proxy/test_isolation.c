@@ -344,17 +344,24 @@ static void segments_fit_the_uplink(void)
     close(listener);
 }
 
+static void apply_settings(void)
+{
+    repairs_auto struct repairs repairs = {0};
+    const struct host_settings wanted = {.families = (bool[IP_FAMILIES]){0}};
+    host_settings_apply(&wanted, &(struct host_state){0}, &repairs);
+}
+
 /* These belong to the network namespace. */
 static void test_conntrack_timeouts(void **state)
 {
     (void)state;
     if (!net_isolate())
         skip();
-    host_tune_conntrack();
+    apply_settings();
     net_run("cd /proc/sys/net/netfilter && grep -qx 86400 nf_conntrack_tcp_timeout_established && "
             "grep -qx 3600 nf_conntrack_tcp_timeout_close_wait && echo 500000 "
             ">nf_conntrack_tcp_timeout_established");
-    host_tune_conntrack();
+    apply_settings();
     net_run("grep -qx 500000 /proc/sys/net/netfilter/nf_conntrack_tcp_timeout_established");
 }
 

@@ -1,5 +1,6 @@
 /* The export of a shared volume, and the firewall. */
 #include "json_text.h"
+#include "base/ports.h"
 #include "unit.h"
 
 #include "codec/json.h"
@@ -105,7 +106,7 @@ static void test_it_goes_on_if_no_node_can_take_the_volume(void **state)
 static void test_it_says_when_the_ports_are_taken(void **state)
 {
     (void)state;
-    for (int port = STORAGE_SHARE_PORT_FIRST; port <= STORAGE_SHARE_PORT_LAST; port++) {
+    for (int port = PORT_SHARES_FIRST; port <= PORT_SHARES_LAST; port++) {
         json_decref(wanted());
         assert_false(lacks_port);
         json_array_insert_new(volumes, 0, json_object());
