@@ -1,0 +1,78 @@
+# The node tests its network as a pod would: for `katena check` and `diagnose`, and by itself after a change. Applications
+# do not notice, an idle node does not test, and it does not fight another program.
+#
+# Tier: long
+# Areas: network diagnosis
+. "$ROOT/e2e/lib/hosts.sh"
+net_begin 2
+host_begin_cluster 1
+checked() { { hkatena "$1" check -o json || true; } | jq -r '.checks[] | "\(.status) \(.message) \(.remedy // "")"'; }
+
+echo "a node without pods"
+wait_contains 60 'ok pods reach the cluster DNS (10.43.0.10:53)' checked 1
+check_contains "$(checked 1)" "ok pods reach the API's Service (10.43.0.1:443)"
+check_lacks "$(net_ip 1 addr)" 10.42.0.
+
+echo "all hops, on a server and an agent"
+host_join agent 2
+for i in 1 2; do
+    host_pod "p$i" $i 8123
+    hk expose pod "p$i" --port 80
+done
+hk create ingress shop --rule 'shop.test/*=p2:80'
+wait_contains 60 "ok pods reach the node's ingress (10.99.0.1:80)" checked 1
+for i in 1 2; do
+    wait_contains 60 "ok pods reach pods of node node$((3 - i)) ($(pod_ip "p$((3 - i))"):80)" checked $i
+    wait_contains 60 "ok pods reach a hostPort (10.99.0.$i:8123)" checked $i
+    check_lacks "$(checked $i)" "has a fault"
+    check_equal "$(hk exec "p$i" -- awk '$1 == "Tcp:" && $7 ~ /^[0-9]/ { print $7 }' /proc/net/snmp)" 0 # accepted connections
+done
+check_equal "$(network_faults)" ''
+
+echo "a pod that a policy isolates is no fault"
+hk create -f - <<<'{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: deny}, spec: {podSelector: {}}}'
+wait_for 60 eval "! pod_asks p1 $(pod_ip p2)"
+check_lacks "$(checked 1)" "has a fault"
+hk delete networkpolicy deny
+
+echo "a fault of which the kernel tells nothing is found on request"
+port=$(net_ip 2 -o link show type bridge | grep -o 'katena[0-9a-f]*')
+in_net 2 sysctl -qw "net.ipv4.conf.$port.arp_ignore=8"
+wait_contains 30 "Pods cannot reach the cluster DNS" hkatena 1 diagnose
+wait_contains 30 "Pods cannot reach the cluster DNS" network_fault 2
+check_contains "$(hk get --raw /katena/v1/ui/troubles)" 'The network of node node2 has a fault'
+in_net 2 sysctl -qw "net.ipv4.conf.$port.arp_ignore=0"
+wait_equal 60 '' network_faults
+check_no_output in_net 2 sh -c 'nft list tables | grep trace || true'
+
+echo "nothing goes over a metered link unless somebody asks"
+hk label node node2 katena.io/metered=true
+nft "add counter bridge $NET_SWITCH tests; add rule bridge $NET_SWITCH cut ip saddr { 10.42.0.254, 10.42.1.254 } counter name tests"
+sent() { nft -j list counter bridge "$NET_SWITCH" tests | jq '.nftables[1].counter.packets'; }
+in_net 1 nft 'table inet guard { chain in { type filter hook input priority 0; iifname "katena*" udp dport 20000-29999 drop; }; }'
+wait_contains 60 'nft -a list chain inet guard in' network_fault 1
+before=$(sent)
+in_net 1 nft delete table inet guard
+wait_equal 60 '' network_faults
+check_equal "$(sent)" "$before"
+wait_contains 30 "ok pods reach pods of node node2" checked 1
+[ "$(sent)" -gt "$before" ] || fail "the counter does not see the test's packets"
+hk label node node2 katena.io/metered-
+
+echo "another program turns forwarding off as soon as it is on"
+in_net 1 bash -c 'n=0; while [ ! -e stop ] && [ $SECONDS -lt 120 ]; do
+    read -r on </proc/sys/net/ipv4/ip_forward
+    [ "$on" = 0 ] || { echo 0 >/proc/sys/net/ipv4/ip_forward; n=$((n + 1)); }
+    sleep 0.05
+done; echo $n $SECONDS >fights' &
+wait_contains 90 'nother program keeps changing /proc/sys/net/ipv4/ip_forward' network_fault 1
+touch stop
+wait $!
+read -r rounds seconds <fights
+[ "$rounds" -le $((22 + seconds / 5)) ] || fail "the node has turned it on $rounds times in $seconds s"
+wait_equal 120 '' network_faults
+pod_asks p1 "$(pod_ip p2)"
+
+echo "an idle node makes no test"
+in_net 1 timeout 35 ip monitor link >links || true
+check_lacks "$(<links)" vethkt
