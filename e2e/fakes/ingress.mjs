@@ -5,6 +5,7 @@
 //   inspect ADDRESS answers with the request as JSON at 18006, and authenticates by the cookie "session" at 18007
 //   decrypt ADDRESS KEY CERTIFICATE   ends TLS at 18008, and passes the connections on to 18006
 //   relay ADDRESS KEY CERTIFICATE   passes port 14001 on to an ACME CA at 14000, and lists a challenge without a token first
+//   greet ADDRESS   says hello at 18009 before the client has sent anything, as SSH and SMTP do
 //   grpc HOST       prints the answer of a call and its status
 //   busy HOST FILE  asks over new and kept connections and a WebSocket until FILE is gone, and fails with the first
 //                   that fails. In the end it prints who answers a connection that was idle all the while.
@@ -38,6 +39,10 @@ function serve(address) {
     answer.addTrailers({ "grpc-status": "0" });
     request.pipe(answer);
   }).listen(18003, address);
+}
+
+function greet(address) {
+  net.createServer((socket) => socket.on("error", () => {}).end("hello\n")).listen(18009, address);
 }
 
 // /hold answers when /release is requested, and /cookies sets 60 KB of them.
@@ -136,4 +141,4 @@ async function busy(host, file) {
   process.exit();
 }
 
-await { serve, inspect, decrypt, versions, relay, grpc, busy }[process.argv[2]](...process.argv.slice(3));
+await { serve, greet, inspect, decrypt, versions, relay, grpc, busy }[process.argv[2]](...process.argv.slice(3));

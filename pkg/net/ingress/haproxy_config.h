@@ -18,7 +18,8 @@
 
 struct haproxy_ports {
     bool http, https;
-    char gateways[GATEWAY_SOCKETS_MAX * sizeof("65535")]; /* the sockets of Gateways, as "80,31234" */
+    /* The sockets of the plan that it has, as "80,31234". */
+    char gateways[(GATEWAY_SOCKETS_MAX + INGRESS_ENTRY_POINTS_MAX) * sizeof("65535")];
 };
 
 bool haproxy_has_socket(const struct haproxy_ports *ports, int socket);

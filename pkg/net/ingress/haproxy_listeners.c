@@ -87,19 +87,42 @@ static json_t *targets_with(const struct ingress_plan *plan, const char *prefix)
     return used;
 }
 
-/* The sections that end TLS for other protocols than HTTP. */
+/* The sections that end TLS for other protocols than HTTP. They learn the socket as the destination port. */
 static void put_decryption(struct buf *out, const struct haproxy_setup *setup, const json_t *used)
 {
     mem_auto char *list = haproxy_certificate_list(INGRESS_HTTPS_PORT);
     buf_printf(out,
-               "backend decrypt\n" HAPROXY_TCP "  server streams unix@" DECRYPT_SOCKET "\n"
+               "backend decrypt\n" HAPROXY_TCP /**/
+                   TCP_RULE "set-dst-port var(txn.socket)\n"
+               "  server streams unix@" DECRYPT_SOCKET " send-proxy-v2\n"
                "frontend streams\n  mode tcp\n"
-               "  bind unix@" HAPROXY_ROOT DECRYPT_SOCKET " %s ssl crt-list %s\n" /**/
-               TCP_RULE "set-var(txn.to) ssl_fc_sni,lower,concat(:443),map_str(" SERVER_NAMES
-               ".map),field(2,:)\n",
+               "  bind unix@" HAPROXY_ROOT DECRYPT_SOCKET " %s accept-proxy ssl crt-list %s\n" /**/
+               TCP_RULE "set-var(txn.socket) dst_port\n"                                       /**/
+               TCP_RULE "set-var(txn.name) str(-)\n"                                           /**/
+               TCP_RULE "set-var(txn.name) ssl_fc_sni,lower\n",
                haproxy_private_socket(setup), list);
+    put_look_up(out, TCP_RULE, "stream", "var(txn.name)", SERVER_NAMES);
+    buf_puts(out, TCP_RULE "set-var(txn.to) var(txn.stream),field(2,:)\n");
     haproxy_put_splits(out, TCP_RULE, setup->plan, used);
     buf_puts(out, "  use_backend %[var(txn.to)]\n");
+}
+
+/* Sets txn.name if the client begins with TLS. A port without routes for TLS does not wait for that, because
+ * its server may be the first to speak. */
+static void put_client_hello(struct buf *out, const struct ingress_plan *plan)
+{
+    const char *name;
+    const json_t *socket;
+    buf_puts(out, "  tcp-request inspect-delay 10s\n" /**/
+             TCP_RULE "set-var(txn.socket) so_name,field(1,_)\n"
+                  "  acl plain var(txn.socket) -m str none");
+    json_object_foreach(plan->sockets, name, socket)
+    {
+        if (json_bool_at(socket, "entryPoint") && !json_bool_at(socket, "serverNames"))
+            buf_printf(out, " %s", name);
+    }
+    buf_puts(out, "\n" TCP_RULE "set-var(txn.name) str(-) if !plain { req.ssl_hello_type 1 }\n" /**/
+             TCP_RULE "set-var(txn.name) req.ssl_sni,lower if { var(txn.name) -m found }\n");
 }
 
 /* At port 443, a name that no route has may be one of an Ingress without a host. */
@@ -107,13 +130,12 @@ static void put_server_names(struct buf *out, const struct haproxy_setup *setup)
 {
     const struct ingress_plan *plan = setup->plan;
     json_auto_t *used = targets_with(plan, ""), *decrypted = targets_with(plan, ROUTING_DECRYPT);
-    buf_puts(out, "  tcp-request inspect-delay 10s\n"            /**/
-             TCP_RULE "reject unless { req.ssl_hello_type 1 }\n" /**/
-             TCP_RULE "set-var(txn.socket) so_name,field(1,_)\n" /**/
-             TCP_RULE "set-var(txn.name) str(-)\n" TCP_RULE "set-var(txn.name) req.ssl_sni,lower\n");
+    put_client_hello(out, plan);
     put_look_up(out, TCP_RULE, "to", "var(txn.name)", SERVER_NAMES);
     buf_puts(out, TCP_RULE "set-var(txn.to) str(" ROUTING_TERMINATE ") if !{ var(txn.to) -m found } "
-                           "{ var(txn.socket) -m str 443 }\n");
+                           "{ var(txn.name) -m found } { var(txn.socket) -m str 443 }\n" /**/
+             TCP_RULE "set-var(txn.to) str(" ROUTING_PLAIN "),concat(:,txn.socket),map_str(" SERVER_NAMES
+                           ".map) unless { var(txn.to) -m found }\n");
     haproxy_put_splits(out, TCP_RULE, plan, used);
     buf_puts(out,
              TCP_RULE "reject if !{ var(txn.to) -m found } || { var(txn.to) -m str " ROUTING_INVALID " }\n"

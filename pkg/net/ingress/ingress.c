@@ -60,7 +60,6 @@ struct pass {
 
 /* ---- haproxy ---- */
 
-/* The others are node ports of Gateways, which no Service may take. */
 static bool is_shared(int port)
 {
     return port == INGRESS_HTTP_PORT || port == INGRESS_HTTPS_PORT;
@@ -80,8 +79,12 @@ static void hindered(struct pass *p, int port, const char *reason, const char *m
     const struct gateway_plan *gateways = &p->plan.gateway;
     const char *key;
     const json_t *carried;
-    json_object_foreach(!port || is_shared(port) ? p->plan.carried : NULL, key, carried)
-        ingress_plan_fault(&p->plan, key, reason, "on node %s, %s", p->in->node, message);
+    json_object_foreach(p->plan.carried, key, carried)
+    {
+        const json_t *ports = json_object_get(p->plan.ports, key);
+        if (!port || (ports ? ingress_ports_have(ports, port) : is_shared(port)))
+            ingress_plan_fault(&p->plan, key, reason, "on node %s, %s", p->in->node, message);
+    }
     for (const struct gateway *g = gateways->gateways; g < gateways->gateways + gateways->count; g++) {
         char gateway[KUBE_KEY_MAX];
         kube_key(gateway, g->object);
@@ -91,9 +94,11 @@ static void hindered(struct pass *p, int port, const char *reason, const char *m
     }
 }
 
+/* The node ports of Gateways are the only ones that no Service or pod may take. */
 static bool can_have(struct pass *p, int port, bool has_it)
 {
-    mem_auto char *taker = is_shared(port) ? ingress_port_taker(&p->world, p->in->node, port) : NULL;
+    const bool yields = is_shared(port) || ingress_plan_is_entry_point(&p->plan, port);
+    mem_auto char *taker = yields ? ingress_port_taker(&p->world, p->in->node, port) : NULL;
     if (!taker && !has_it) {
         taker = listener_of(port);
         p->again |= taker != NULL;

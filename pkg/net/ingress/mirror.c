@@ -17,6 +17,7 @@ enum {
     ALWAYS = 1,   /* it is watched in any case */
     CUSTOM = 2,   /* it may not be served */
     GATEWAYS = 4, /* a server watches it only if it has the Gateway API */
+    SERVERS = 8,  /* an agent does not watch it */
 };
 
 static const struct source {
@@ -44,6 +45,10 @@ static const struct source {
     [INGRESS_OLD_TCP_ROUTES] = {{"traefik.containo.us", "v1alpha1", "ingressroutetcps"},
                                 .flags = ALWAYS | CUSTOM},
     [INGRESS_TCP_ROUTES] = {{"traefik.io", "v1alpha1", "ingressroutetcps"}, .flags = ALWAYS | CUSTOM},
+    [INGRESS_OLD_UDP_ROUTES] = {{"traefik.containo.us", "v1alpha1", "ingressrouteudps"},
+                                .flags = ALWAYS | CUSTOM | SERVERS},
+    [INGRESS_UDP_ROUTES] = {{"traefik.io", "v1alpha1", "ingressrouteudps"},
+                            .flags = ALWAYS | CUSTOM | SERVERS},
     [INGRESS_OLD_TLS_STORES] = {{"traefik.containo.us", "v1alpha1", "tlsstores"}, .flags = CUSTOM},
     [INGRESS_TLS_STORES] = {{"traefik.io", "v1alpha1", "tlsstores"}, .flags = CUSTOM},
     [INGRESS_OLD_TRAEFIK_SERVICES] = {{"traefik.containo.us", "v1alpha1", "traefikservices"},
@@ -109,8 +114,7 @@ struct ingress_mirror {
 /* What is kept of an object; NULL: nothing. */
 static json_t *reduce(enum ingress_kind kind, const json_t *object)
 {
-    if (kind == INGRESS_PODS && !ingress_pod_takes(object, INGRESS_HTTP_PORT) &&
-        !ingress_pod_takes(object, INGRESS_HTTPS_PORT))
+    if (kind == INGRESS_PODS && !ingress_pod_takes(object, 0))
         return NULL;
     json_t *kept = kind == INGRESS_SECRETS ? json_object() : json_copy((json_t *)object);
     json_t *metadata = json_copy(json_at(object, "metadata"));
@@ -175,7 +179,7 @@ static bool find_resource(struct ingress_mirror *m, const struct source *source,
 {
     *out = source->resource;
     if (m->on_agent)
-        return true;
+        return !(source->flags & SERVERS);
     if ((source->flags & GATEWAYS) && !has_gateway_api(m))
         return false;
     if (!(source->flags & CUSTOM) || is_served(m, out))

@@ -278,6 +278,7 @@ static void begin_plan(struct ingress_plan *plan, const struct ingress_world *wo
     const char *thumbprint = acme_thumbprint(json_at(world->objects[INGRESS_ACME], ACME_RECORD_KEY));
     *plan =
         (struct ingress_plan){.carried = json_object(),
+                              .ports = json_object(),
                               .routes = json_object(),
                               .conditions = json_array(),
                               .overrides = json_array(),
@@ -311,7 +312,8 @@ static void finish_plan(struct planning *p)
     planning_finish_routes(p);
     planning_finish_precedence(p);
     planning_finish_certificates(p);
-    p->plan->has_ingress_routes = json_object_size(p->plan->routes) || json_array_size(p->plan->conditions);
+    p->plan->has_ingress_routes = json_object_size(p->plan->routes) || json_array_size(p->plan->conditions) ||
+                                  json_object_size(p->plan->orders);
     planning_add_gateways(p);
     planning_finish_streams(p);
     planning_finish_ranks(p);
@@ -339,7 +341,7 @@ bool ingress_world_has_ours(const struct ingress_world *world)
         if (ingress_is_ours(ingress, world->objects[INGRESS_CLASSES]))
             return true;
     }
-    for (enum ingress_kind kind = INGRESS_ROUTES; kind <= INGRESS_OLD_TCP_ROUTES; kind++) {
+    for (enum ingress_kind kind = INGRESS_ROUTES; kind <= INGRESS_OLD_UDP_ROUTES; kind++) {
         json_object_foreach(world->objects[kind], key, ingress)
         {
             if (ingress_route_is_ours(ingress, world->objects[INGRESS_CLASSES]))
@@ -431,6 +433,7 @@ void ingress_plan_make(struct ingress_plan *plan, const struct ingress_world *wo
 void ingress_plan_free(struct ingress_plan *plan)
 {
     json_decref(plan->carried);
+    json_decref(plan->ports);
     json_decref(plan->routes);
     json_decref(plan->conditions);
     json_decref(plan->overrides);

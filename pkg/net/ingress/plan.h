@@ -16,6 +16,7 @@
 #define INGRESS_SLICE_LABEL "kubernetes.io/service-name"
 #define INGRESS_HTTP_PORT 80
 #define INGRESS_HTTPS_PORT 443
+#define INGRESS_ENTRY_POINTS_MAX 32 /* further ports, for IngressRouteTCPs */
 
 /* Of the memory of katena and haproxy, by estimate: for the Ingresses of one namespace, and for all. */
 #define INGRESS_NAMESPACE_BYTES (INT64_C(64) << 20)
@@ -43,10 +44,12 @@ enum ingress_kind {
     INGRESS_MIDDLEWARES,
     INGRESS_OLD_TLS_OPTIONS,
     INGRESS_TLS_OPTIONS,
-    INGRESS_ROUTES, /* IngressRoutes; this and the next three are routers */
+    INGRESS_ROUTES, /* IngressRoutes; each of the next kinds is followed by that of Traefik 2 */
     INGRESS_OLD_ROUTES,
     INGRESS_TCP_ROUTES,
     INGRESS_OLD_TCP_ROUTES,
+    INGRESS_UDP_ROUTES, /* only to refuse them */
+    INGRESS_OLD_UDP_ROUTES,
     INGRESS_TRAEFIK_SERVICES,
     INGRESS_OLD_TRAEFIK_SERVICES,
     INGRESS_TRANSPORTS, /* ServersTransports */
@@ -94,6 +97,7 @@ struct ingress_world {
  */
 struct ingress_plan {
     json_t *carried; /* subject of an Ingress or IngressRoute of ours: false when a part of it is blocked */
+    json_t *ports;   /* subject of an IngressRouteTCP or UDP: [port]; all others use 80 and 443 */
     /* route: {"backend", "ingress": its subject, "guarded": closed, or for some clients only, "rank"; if
      * overrides apply to it, "order" and "namespace"} */
     json_t *routes;
@@ -102,9 +106,12 @@ struct ingress_plan {
     size_t host_ranks;              /* so many ranks come before those of Gateways */
     /* The ports that have listeners of Gateways or passthrough. port: {"port": that of its listeners,
      * "plain", "secure", "passthrough": which protocols they have, "certificates" as below, "pem": the
-     * default}. 80 and 443 use the plan's certificates. */
+     * default}. 80 and 443 use the plan's certificates. That of an entry point has "entryPoint", and
+     * "serverNames" if it has a route for TLS. */
     json_t *sockets;
-    json_t *server_names; /* HOSTNAME:SOCKET: a target, for sockets with passthrough */
+    /* HOSTNAME:SOCKET: a target, for sockets with passthrough. The hostname may be "" for any, or
+     * ROUTING_PLAIN. */
+    json_t *server_names;
     /* name: {"protocol": "http", "h2c", "https" or "tcp", "namespace", "service", "servers": {name:
      * "address:port"}, "filters": see filter/filter.h, "onDemand": its workload scales to zero, "tls": see
      * planning_service, "pem": its CAs}. A name begins with NAMESPACE_SERVICE_, and ends in "_" and the
@@ -132,9 +139,12 @@ struct ingress_plan {
 
 /* Whether an Ingress is for us; classes are all IngressClasses by their names. */
 bool ingress_is_ours(const json_t *ingress, const json_t *classes);
-/* The same for an IngressRoute or IngressRouteTCP. */
+/* The same for an IngressRoute, IngressRouteTCP or IngressRouteUDP. */
 bool ingress_route_is_ours(const json_t *route, const json_t *classes);
-bool ingress_world_has_ours(const struct ingress_world *world); /* any of those three */
+bool ingress_world_has_ours(const struct ingress_world *world); /* any of those */
+
+bool ingress_ports_have(const json_t *ports, int port);                      /* of an array of numbers */
+bool ingress_plan_is_entry_point(const struct ingress_plan *plan, int port); /* other than 80 and 443 */
 
 bool ingress_plan_has_ranks(const struct ingress_plan *plan); /* else the map of routes alone decides */
 
@@ -146,12 +156,18 @@ void ingress_plan_fault(struct ingress_plan *plan, const char *ingress, const ch
 /* ---- plan_nodes.c ---- */
 
 /* status.loadBalancer.ingress of what is carried, the caller's: the virtual IPs, unless there are none or a
- * node has an ExternalIP. *first is the name of the first node that serves, or NULL. */
+ * node has an ExternalIP. *first is the name of the first server that serves at any port, or NULL. */
 json_t *ingress_addresses(const struct ingress_world *world, const char **first);
 /* The same for an array of Nodes. has_server: one of them may hold a virtual IP. */
 json_t *ingress_addresses_of(const struct ingress_world *world, const json_t *nodes, bool has_server);
 
-/* Whether a pod has a TCP port of its host. */
+/* Whether a ready node serves at any port, other than for Gateways. */
+bool ingress_is_served(const struct ingress_world *world);
+
+/* Whether katena needs a TCP port on some node, so that no entry point may have it. */
+bool ingress_port_is_reserved(const struct ingress_world *world, int port);
+
+/* Whether a pod has a TCP port of its host; port 0: any. */
 bool ingress_pod_takes(const json_t *pod, int port);
 
 /* The Service or the pod to which the kernel leads a port of this node, past whoever listens there. The

@@ -52,7 +52,7 @@ struct planning {
     json_t *contenders;        /* an array: see plan_precedence.c */
     bool has_priorities;       /* there is an IngressRoute, or an Ingress with router.priority */
     json_t *routers;           /* an array: see traefik/plan_internal.h */
-    json_t *streams;           /* server name: {"backend", "ingress", "priority"} */
+    json_t *streams;           /* SERVER NAME:PORT: {"host", "port", "backend", "ingress", "priority"} */
     json_t *https_hosts;       /* NAMESPACE/HOST with a rule at port 443: whether one of them is guarded */
     /* The Ingress at hand, or another object. */
     const json_t *ingress;
@@ -233,7 +233,9 @@ void planning_finish_ranks(struct planning *p); /* after all routes and sockets 
 
 /* ---- plan_streams.c ---- */
 
-void planning_add_stream(struct planning *p, const char *host, const char *target, int64_t priority);
+/* host: a server name; at the port of an entry point also "" for any, or ROUTING_PLAIN. */
+void planning_add_stream(struct planning *p, const char *host, int port, const char *target,
+                         int64_t priority);
 void planning_add_passthrough(struct planning *p,
                               const json_t *rule); /* if the Ingress at hand asks for it */
 void planning_note_https(struct planning *p, const char *place, bool guarded);

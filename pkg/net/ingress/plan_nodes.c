@@ -5,6 +5,8 @@
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "ingress/gateway/addresses.h"
+#include "object/storage.h"
 
 /* Whether some item of a list has this member. */
 static bool has(const json_t *list, const char *member, const char *value)
@@ -46,6 +48,18 @@ json_t *ingress_addresses_of(const struct ingress_world *world, const json_t *no
     return addresses;
 }
 
+static bool serves(const json_t *node)
+{
+    return kube_annotation(node, NETWORK_INGRESS_PORTS) && node_is_allowed(node, AGENT_ALLOW_INGRESS) &&
+           !strcmp(kube_condition_status(node, "Ready"), "True");
+}
+
+static bool serves_http(const json_t *node)
+{
+    const char *ports = kube_annotation(node, NETWORK_INGRESS_PORTS);
+    return gateway_sockets_have(ports, INGRESS_HTTP_PORT) || gateway_sockets_have(ports, INGRESS_HTTPS_PORT);
+}
+
 json_t *ingress_addresses(const struct ingress_world *world, const char **first)
 {
     json_auto_t *nodes = json_array();
@@ -54,23 +68,63 @@ json_t *ingress_addresses(const struct ingress_world *world, const char **first)
     *first = NULL;
     for (size_t i = 0; i < count; i++) {
         json_t *node = json_object_get(world->objects[INGRESS_NODES], names[i]);
-        if (!kube_annotation(node, NETWORK_INGRESS_PORTS) || !node_is_allowed(node, AGENT_ALLOW_INGRESS) ||
-            strcmp(kube_condition_status(node, "Ready"), "True") != 0)
+        if (!serves(node))
             continue;
         if (!*first && !node_is_agent(node))
             *first = names[i];
-        json_array_append(nodes, node);
+        if (serves_http(node))
+            json_array_append(nodes, node);
     }
-    return ingress_addresses_of(world, nodes, *first);
+    return ingress_addresses_of(world, nodes, gateway_first_server(nodes));
 }
 
+bool ingress_is_served(const struct ingress_world *world)
+{
+    const char *name;
+    const json_t *node;
+    json_object_foreach(world->objects[INGRESS_NODES], name, node)
+    {
+        if (serves(node))
+            return true;
+    }
+    return false;
+}
+
+static bool server_needs(const json_t *node, int port)
+{
+    for (const char *at = kube_annotation(node, NETWORK_BALANCER); at && (at = strchr(at, '='));)
+        if (strtol(++at, NULL, 10) == port)
+            return true;
+    return json_int_or(0, node, "status", "daemonEndpoints", "kubeletEndpoint", "Port") == port;
+}
+
+/* The default ports count even if no node has them now, because one that joins would. What an agent says of
+ * itself does not bind other nodes. */
+bool ingress_port_is_reserved(const struct ingress_world *world, int port)
+{
+    static const int defaults[] = {INGRESS_HTTP_PORT, INGRESS_HTTPS_PORT, 6443, 6444, 10250};
+    const char *name;
+    const json_t *node;
+    for (size_t i = 0; i < sizeof(defaults) / sizeof(*defaults); i++)
+        if (port == defaults[i])
+            return true;
+    json_object_foreach(world->objects[INGRESS_NODES], name, node)
+    {
+        if (!node_is_agent(node) && server_needs(node, port))
+            return true;
+    }
+    return port >= STORAGE_SHARE_PORT_FIRST && port <= STORAGE_SHARE_PORT_LAST;
+}
+
+/* number 0: any. */
 static bool has_port(const json_t *ports, const char *member, int number)
 {
     size_t i;
     const json_t *port;
     json_array_foreach(ports, i, port)
     {
-        if (json_int_or(0, port, member) == number && !strcmp(json_str(port, "protocol") ?: "TCP", "TCP"))
+        const int64_t own = json_int_or(0, port, member);
+        if (own && (own == number || !number) && !strcmp(json_str(port, "protocol") ?: "TCP", "TCP"))
             return true;
     }
     return false;

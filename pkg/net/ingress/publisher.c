@@ -70,17 +70,37 @@ static void patch(struct pass *p, const struct client_resource *resource, const 
         log_warn("ingress", "%s %s: %s", resource->resource, kube_name(object), err.message);
 }
 
+static void add_port(struct buf *list, int port)
+{
+    buf_printf(list, "%s%d", list->len ? "," : "", port);
+}
+
+/* Sorts haproxy's ports into the lists of the two annotations. */
+static void list_ports(const struct publication *of, struct buf *own, struct buf *gateways)
+{
+    json_auto_t *sockets = network_split(of->ports.gateways);
+    if (of->ports.http)
+        add_port(own, INGRESS_HTTP_PORT);
+    if (of->ports.https)
+        add_port(own, INGRESS_HTTPS_PORT);
+    for (size_t i = 0; i < json_array_size(sockets); i++) {
+        const int port = (int)strtol(json_or_empty_(json_array_get(sockets, i)), NULL, 10);
+        add_port(ingress_plan_is_entry_point(&of->plan, port) ? own : gateways, port);
+    }
+}
+
 static void note_ports(struct pass *p)
 {
-    const struct haproxy_ports *has = &p->of->ports;
-    const char *ports = has->http && has->https ? "80,443" : has->http ? "80" : has->https ? "443" : NULL;
+    buf_auto struct buf own = BUF_INIT, gateways = BUF_INIT;
     json_t *nodes = p->of->world.objects[INGRESS_NODES], *node = json_object_get(nodes, p->pub->node),
            *changed = NULL;
-    if (node && (strcmp(kube_annotation(node, NETWORK_INGRESS_PORTS) ?: "", ports ?: "") != 0 ||
-                 strcmp(kube_annotation(node, NETWORK_GATEWAY_PORTS) ?: "", has->gateways) != 0))
+    list_ports(p->of, &own, &gateways);
+    if (node && (strcmp(kube_annotation(node, NETWORK_INGRESS_PORTS) ?: "", buf_str(&own)) != 0 ||
+                 strcmp(kube_annotation(node, NETWORK_GATEWAY_PORTS) ?: "", buf_str(&gateways)) != 0))
         patch(p, &kube_nodes, NULL, node,
-              json_pack("{s{s{ss? ss?}}}", "metadata", "annotations", NETWORK_INGRESS_PORTS, ports,
-                        NETWORK_GATEWAY_PORTS, *has->gateways ? has->gateways : NULL),
+              json_pack("{s{s{ss? ss?}}}", "metadata", "annotations", NETWORK_INGRESS_PORTS,
+                        own.len ? own.data : NULL, NETWORK_GATEWAY_PORTS,
+                        gateways.len ? gateways.data : NULL),
               &changed);
     if (changed)
         json_object_set_new(nodes, p->pub->node, changed);
@@ -224,7 +244,7 @@ static void publish(struct pass *p)
     note_ports(p);
     json_auto_t *addresses = ingress_addresses(&of->world, &first);
     const bool speaks_for_all = first ? !strcmp(first, pub->node) : !pub->on_agent;
-    const bool is_served = first || json_array_size(addresses);
+    const bool is_served = ingress_is_served(&of->world);
     const bool leads = speaks_for_all && is_served && (first || leads_for_agents(pub));
     if (speaks_for_all)
         record_claims(p, leads);

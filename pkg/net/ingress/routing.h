@@ -36,6 +36,9 @@
 #define ROUTING_TERMINATE "terminate" /* the connection is served as HTTPS */
 #define ROUTING_DECRYPT "decrypt:"    /* before a target, which gets the stream without TLS */
 
+/* In place of a server name: all connections that no server name routes, with or without TLS. */
+#define ROUTING_PLAIN "+"
+
 /* A value is not empty, except for a parameter. A pattern is one of filter/template.h, and is anchored. */
 enum routing_test_type {
     TEST_SCHEME,    /* at the nodes' ports 80 and 443 */

@@ -8,6 +8,7 @@
 #include "ingress/filter/nginx.h"
 #include "ingress/plan.h"
 #include "ingress/settings.h"
+#include "ingress/traefik/entry_points.h"
 #include "ingress/traefik/rule.h"
 #include "ingress/traefik/values.h"
 
@@ -97,6 +98,18 @@ void find_traefik_kind(const struct finder *f)
                    matches(kind, "IngressRouteUDP") ? ", or use a Service of type LoadBalancer" : "");
 }
 
+static size_t count_declared(const struct finder *f, const json_t *entry_points)
+{
+    json_auto_t *values = traefik_values_read(
+        finder_get(f, "helmchartconfigs.helm.cattle.io", TRAEFIK_CONFIG_NAMESPACE, TRAEFIK_CONFIG_NAME));
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(entry_points); i++)
+        count += !!json_at(traefik_entry_point_find(json_at(values, "entryPoints"),
+                                                    json_or_empty_(json_array_get(entry_points, i))),
+                           "port");
+    return count;
+}
+
 /* What can be checked without other objects. The ingress reports the rest. */
 void find_traefik_routes(const struct finder *f)
 {
@@ -111,7 +124,7 @@ void find_traefik_routes(const struct finder *f)
         finder_add(f, "katena's ingress serves it, although Traefik 3 ignores its API group: delete it if it "
                       "is out of use");
     if (json_array_size(names) >
-        (size_t)(json_has_text(names, "web") && !tcp) + json_has_text(names, "websecure"))
+        (tcp ? count_declared(f, names) : json_has_text(names, "web")) + json_has_text(names, "websecure"))
         finder_add(f, "katena's ingress lacks one of its entry points: use a Service of type LoadBalancer");
     json_array_foreach(cost < INGRESS_NAMESPACE_BYTES ? json_at(spec, "routes") : NULL, i, route)
     {
@@ -152,7 +165,8 @@ void find_traefik_values(const struct finder *f)
     json_auto_t *values = traefik_values_read(matches(name, TRAEFIK_CONFIG_NAME) ? f->object : NULL);
     const char *blocked = json_str(values, "websecure", "blocked");
     finder_add(f,
-               "it has no effect except for its restrictions, because katena has no HelmChart %s: create one "
+               "it has no effect except for its restrictions and entry points, because katena has no "
+               "HelmChart %s: create one "
                "for Traefik's chart. katena's "
                "ingress has its settings in the ConfigMap " INGRESS_SETTINGS_KEY,
                name);

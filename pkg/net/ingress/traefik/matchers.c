@@ -113,6 +113,10 @@ static int read_host(const struct reading *r)
     mem_auto char *as_dns_name = mem_strdup(host);
     for (char *at = as_dns_name; (at = strchr(at, '_'));)
         *at = '-';
+    if (r->call->syntax.tcp && !strcmp(host, "*")) {
+        r->call->needs_all = true; /* of no tests, which holds for any connection */
+        return 0;
+    }
     if (*host == '*' && (r->call->syntax.tcp || !host[1]))
         return err_set(r->err, ERR_NOT_ACCEPTABLE, "this wildcard is not supported: name the hosts");
     if (!hostname_is_valid(as_dns_name) || (*host == '*' && r->call->syntax.v2))
@@ -293,6 +297,8 @@ static int read_arguments(struct traefik_call *call, const struct matcher *m, st
         if (m->read(&(struct reading){call, json_or_empty_(json_array_get(call->arguments, i)),
                                       json_or_empty_(json_array_get(call->arguments, i + 1)), err}))
             return err->code;
+    if (call->needs_all && !m->needs_all) /* the other arguments add nothing to an asterisk */
+        json_array_clear(call->tests);
     return 0;
 }
 

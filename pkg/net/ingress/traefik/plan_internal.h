@@ -9,6 +9,7 @@
  *     object  the IngressRoute or IngressRouteTCP
  *     parsed  for each route {"alternatives": [{"place", "host", "tests"}], "blocked": why}; absent if the
  *             object is too large or in quarantine
+ *     ports   only of an IngressRouteTCP: see traefik_choose_ports
  *     blocked why none of its routes is served
  */
 #ifndef KATENA_INGRESS_TRAEFIK_PLAN_INTERNAL_H
@@ -26,6 +27,14 @@ int traefik_check_fields(struct planning *p, const json_t *object, const char *k
 /* ERR_FORBIDDEN: Traefik would not let an object of the namespace `own` use this {"name", "namespace"}. */
 int traefik_check_reference(const struct planning *p, const char *own, const json_t *reference,
                             struct err *err);
+
+/* ---- plan_ports.c ---- */
+
+/* Refuses those of the declared entry points whose port the ingress cannot have. */
+void traefik_check_entry_points(struct planning *p);
+
+/* A new array with the ports of the IngressRouteTCP at hand. Reports the entry points that it cannot use. */
+json_t *traefik_choose_ports(struct planning *p);
 
 /* ---- plan_services.c ---- */
 

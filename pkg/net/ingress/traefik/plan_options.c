@@ -2,7 +2,7 @@
  * What Traefik applies to Ingresses that do not ask for it: the settings of its entry points, and the
  * TLSOption "default". See plan_internal.h.
  */
-#include "ingress/plan_internal.h"
+#include "ingress/traefik/plan_internal.h"
 
 #include "base/mem.h"
 #include "ingress/filter/middleware.h"
@@ -132,6 +132,7 @@ void planning_read_traefik(struct planning *p)
         json_object_update_new(p->traefik, traefik_values_read(config));
         for (size_t i = 0; i < 2; i++)
             resolve_entry_point(p, traefik_entry_points[i]);
+        traefik_check_entry_points(p);
         json_object_foreach(json_at(p->traefik, "tlsOptions"), name, spec) add_tls_option(p, name, spec);
     }
     add_tls_options(p, INGRESS_OLD_TLS_OPTIONS);
@@ -230,7 +231,7 @@ void planning_choose_entry_points(struct planning *p)
     const bool has_default =
         json_bool_at(p->traefik, "web", "asDefault") || json_bool_at(p->traefik, "websecure", "asDefault");
     bool *const served[] = {&p->asks.http, &p->asks.https};
-    if (!planning_is_for_traefik(p) || (!p->asks.http && !p->asks.https))
+    if (!planning_is_for_traefik(p) || json_at(p->ingress, "ports") || (!p->asks.http && !p->asks.https))
         return;
     for (size_t i = 0; i < 2; i++) {
         const json_t *entry = json_at(p->traefik, traefik_entry_points[i]);

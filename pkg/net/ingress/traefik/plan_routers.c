@@ -118,17 +118,11 @@ static json_t *parse_routes(struct planning *p, enum ingress_kind kind, json_t *
 }
 
 /* As the annotation has them; "": the default ones. NULL: it has none that exists here. */
-static const char *entry_points_of(struct planning *p, const json_t *spec, bool tcp)
+static const char *entry_points_of(struct planning *p, const json_t *spec)
 {
     const json_t *names = json_at(spec, "entryPoints");
     const bool tls = json_is_object(json_at(spec, "tls")), web = json_has_text(names, "web"),
                secure = json_has_text(names, "websecure");
-    if (tcp && (!tls || (!secure && !kube_equal(names, NULL)))) {
-        planning_fault(p, "Refused",
-                       "it is not served: it needs tls and the entry point websecure. Use a Service of type "
-                       "LoadBalancer");
-        return NULL;
-    }
     if (kube_equal(names, NULL))
         return "";
     if (!secure && (!web || tls)) {
@@ -137,7 +131,7 @@ static const char *entry_points_of(struct planning *p, const json_t *spec, bool 
         return NULL;
     }
     if (json_array_size(names) > (size_t)web + secure)
-        planning_fault(p, "Unsupported", "only the entry points web and websecure exist");
+        planning_fault(p, "Unsupported", "only the entry points web and websecure serve HTTP");
     return web && secure ? "web,websecure" : traefik_entry_points[secure];
 }
 
@@ -165,14 +159,15 @@ static json_t *metadata_of(const json_t *object, const char *entry_points)
 }
 
 /* For a rule without a host, the certificate counts for the names that it has. */
-static json_t *spec_of(const json_t *object, json_t *hosts)
+static json_t *spec_of(const json_t *object, json_t *hosts, bool tcp)
 {
     const char *secret = json_str_or_empty(object, "spec", "tls", "secretName"), *host;
     json_auto_t *names = json_array();
     json_t *rules = json_array(), *entries = json_array(), *value;
     json_object_foreach(hosts, host, value)
     {
-        json_array_append_new(rules, json_pack("{ss}", "host", host));
+        if (*host || !tcp)
+            json_array_append_new(rules, json_pack("{ss}", "host", host));
         if (*host)
             json_array_append_new(names, json_string(host));
     }
@@ -207,37 +202,47 @@ static void read_router(struct planning *p, enum ingress_kind kind, json_t *obje
         planning_fault(p, "Refused", "it is not served: parentRefs is not supported");
         return;
     }
-    const char *entry_points = entry_points_of(p, spec, is_tcp(kind));
-    if (!entry_points)
+    json_auto_t *ports = is_tcp(kind) ? traefik_choose_ports(p) : NULL;
+    json_object_set(p->plan->ports, p->key, ports);
+    const char *entry_points = ports ? "websecure" : entry_points_of(p, spec);
+    if (!entry_points || (ports && !json_array_size(ports)))
         return;
     json_auto_t *hosts = json_object(), *parsed = mark.refused ? NULL : parse_routes(p, kind, hosts);
     if (!parsed)
         planning_first_time(hosts, "");
-    if (is_tcp(kind))
-        json_object_del(hosts, "");
     json_t *router =
-        json_pack("{so so si sO sO* so*}", "metadata", metadata_of(object, entry_points), "spec",
-                  spec_of(object, hosts), "source", kind, "object", object, "parsed", parsed, "blocked",
-                  check_spec(p, spec, &err) ? planning_text("%s", err.message) : NULL);
+        json_pack("{so so si sO sO* sO* so*}", "metadata", metadata_of(object, entry_points), "spec",
+                  spec_of(object, hosts, ports), "source", kind, "object", object, "parsed", parsed, "ports",
+                  ports, "blocked", check_spec(p, spec, &err) ? planning_text("%s", err.message) : NULL);
     json_array_append_new(p->routers, router);
     p->has_priorities = true;
     p->ingress = router;
-    if (strcmp(entry_points, "web") != 0) /* a route without TLS has no say in the options of its host */
+    /* Only a route at port 443 has a say in the TLS options of its host. */
+    if (ports ? ingress_ports_have(ports, INGRESS_HTTPS_PORT) : strcmp(entry_points, "web") != 0)
         planning_read_host_requirements(p);
+}
+
+static void refuse_udp(struct planning *p, enum ingress_kind kind, json_t *object)
+{
+    planning_take_up(p, kind, object);
+    json_object_set_new(p->plan->carried, p->key, json_false());
+    json_object_set_new(p->plan->ports, p->key, json_array());
+    planning_fault(p, "Refused",
+                   "it is not served: the ingress has no UDP. Use a Service of type LoadBalancer");
 }
 
 void planning_read_routers(struct planning *p)
 {
     json_t *const *objects = p->world->objects;
-    for (enum ingress_kind kind = INGRESS_ROUTES; kind <= INGRESS_OLD_TCP_ROUTES; kind++) {
-        const json_t *newer = objects[is_tcp(kind) ? INGRESS_TCP_ROUTES : INGRESS_ROUTES];
+    for (enum ingress_kind kind = INGRESS_ROUTES; kind <= INGRESS_OLD_UDP_ROUTES; kind++) {
+        const json_t *newer = objects[kind - ((kind - INGRESS_ROUTES) % 2)];
         size_t count;
         mem_auto const char **keys = planning_keys_by_age(objects[kind], &count);
         for (size_t i = 0; i < count && p->total <= INGRESS_TOTAL_BYTES; i++) {
             json_t *object = json_object_get(objects[kind], keys[i]);
             if ((newer == objects[kind] || !json_object_get(newer, keys[i])) &&
                 ingress_route_is_ours(object, objects[INGRESS_CLASSES]))
-                read_router(p, kind, object);
+                (kind < INGRESS_UDP_ROUTES ? read_router : refuse_udp)(p, kind, object);
         }
     }
 }

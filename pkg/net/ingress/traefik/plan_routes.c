@@ -21,6 +21,7 @@ struct route {
 int64_t traefik_routes_cost(struct planning *p)
 {
     const int schemes = (p->asks.http || p->asks.redirects) + p->asks.https;
+    const int64_t ports = (int64_t)json_array_size(json_at(p->ingress, "ports")) ?: 1;
     const json_t *item, *alternative;
     int64_t bytes = 0;
     size_t i, k;
@@ -31,7 +32,7 @@ int64_t traefik_routes_cost(struct planning *p)
         json_array_foreach(bytes <= p->limit ? json_at(item, "alternatives") : NULL, k, alternative)
         {
             const json_t *tests = json_at(alternative, "tests");
-            bytes += planning_route_cost(NULL, json_at(alternative, "place")) +
+            bytes += (ports * planning_route_cost(NULL, json_at(alternative, "place"))) +
                      (tests ? schemes * planning_condition_cost(tests) : 0);
         }
     }
@@ -128,26 +129,55 @@ static bool passes_through(const struct planning *p)
     return json_bool_at(p->ingress, "object", "spec", "tls", "passthrough");
 }
 
+static bool has_tls(const struct planning *p)
+{
+    return json_is_object(json_at(p->ingress, "object", "spec", "tls"));
+}
+
 /* Those restrictions are enforced on requests, which a stream does not have. */
 static int read_tcp(const struct route *r, const json_t *spec, struct err *err)
 {
     json_auto_t *requirement = json_object();
     planning_merge_tls_option(r->p, requirement);
-    if (json_object_size(requirement) && !passes_through(r->p))
+    if (json_object_size(requirement) && has_tls(r->p) && !passes_through(r->p))
         return err_set(err, ERR_INVALID, "its TLSOption restricts access, which is supported only for HTTP");
-    if (json_at(r->p->traefik, "networks") || json_at(r->p->traefik, "websecure", "blocked"))
+    if (json_at(r->p->traefik, "networks") || json_at(r->p->traefik, "blocked"))
         return err_set(err, ERR_INVALID, "its entry point is blocked, or has loadBalancerSourceRanges");
     return traefik_check_fields(r->p, spec, " match priority services syntax ", "", err);
 }
 
+/* target: NULL if it is blocked. */
+static void add_at_port(const struct route *r, const char *host, int port, const char *target)
+{
+    if (port == INGRESS_HTTPS_PORT && !*host) {
+        report_blocked(r, "at the entry point websecure, it has to name its hosts in HostSNI");
+        return;
+    }
+    if (port == INGRESS_HTTPS_PORT && target && json_at(r->p->traefik, "websecure", "blocked")) {
+        report_blocked(r, "the entry point websecure is blocked");
+        target = NULL;
+    }
+    planning_add_stream(r->p, has_tls(r->p) ? host : ROUTING_PLAIN, port, target ?: ROUTING_INVALID,
+                        r->priority);
+}
+
 static void add_tcp(const struct route *r, const json_t *alternative)
 {
+    const char *host = json_str_or_empty(alternative, "host");
+    const json_t *ports = json_at(r->p->ingress, "ports");
+    if (*host && !has_tls(r->p)) {
+        report_blocked(r, "without tls, a connection has no server name: use HostSNI(`*`)");
+        return;
+    }
+    if (*host && !planning_claim_host(r->p, host))
+        return;
     if (json_at(alternative, "tests"))
         report_blocked(r, "server names can only be joined by ||");
     const char *backend = r->services && !json_at(alternative, "tests") ? target_behind(r, NULL) : NULL;
-    mem_auto char *target =
-        backend ? mem_printf("%s%s", passes_through(r->p) ? "" : ROUTING_DECRYPT, backend) : NULL;
-    planning_add_stream(r->p, json_str_or_empty(alternative, "host"), target ?: ROUTING_INVALID, r->priority);
+    const bool decrypts = has_tls(r->p) && !passes_through(r->p);
+    mem_auto char *target = backend ? mem_printf("%s%s", decrypts ? ROUTING_DECRYPT : "", backend) : NULL;
+    for (size_t i = 0; i < json_array_size(ports); i++)
+        add_at_port(r, host, (int)json_integer_value(json_array_get(ports, i)), target);
 }
 
 /* ---- both ---- */
@@ -189,11 +219,10 @@ static void add_route(struct planning *p, size_t index, const json_t *parsed, bo
         report_blocked(&r, blocked ?: err.message);
     json_array_foreach(json_at(parsed, "alternatives"), i, alternative)
     {
-        const char *host = json_str_or_empty(alternative, "host");
-        if (tcp && !*host)
-            report_blocked(&r, "it has to name its hosts in HostSNI");
-        else if (planning_claim_host(p, host))
-            (tcp ? add_tcp : add_http)(&r, alternative);
+        if (tcp)
+            add_tcp(&r, alternative);
+        else if (planning_claim_host(p, json_str_or_empty(alternative, "host")))
+            add_http(&r, alternative);
     }
 }
 

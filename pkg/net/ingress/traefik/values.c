@@ -6,6 +6,7 @@
 #include "codec/json_texts.h"
 #include "codec/yaml.h"
 #include "ingress/filter/filter.h"
+#include "ingress/traefik/entry_points.h"
 
 #include <ctype.h>
 #include <strings.h>
@@ -14,6 +15,8 @@ const char *const traefik_entry_points[2] = {"web", "websecure"};
 
 static void block(json_t *out, size_t first, const char *why)
 {
+    if (!first)
+        json_set_str(out, "blocked", why);
     for (size_t i = first; i < 2; i++)
         json_set_str(json_object_ensure(out, traefik_entry_points[i]), "blocked", why);
 }
@@ -37,7 +40,7 @@ static bool is_given(const json_t *value)
 
 static void read_port(json_t *entry, const json_t *port, bool on_host)
 {
-    const json_t *places[] = {port, json_at(port, "http")}, *expose = json_at(port, "expose");
+    const json_t *places[] = {port, json_at(port, "http")};
     for (size_t i = 0; i < sizeof(places) / sizeof(*places); i++) {
         const json_t *middlewares = json_at(places[i], "middlewares");
         json_t *options = json_at(places[i], "tls", "options");
@@ -53,8 +56,7 @@ static void read_port(json_t *entry, const json_t *port, bool on_host)
     }
     if (json_bool_at(port, "asDefault"))
         json_object_set_new(entry, "asDefault", json_true());
-    const bool unexposed = json_is_false(expose) || json_is_false(json_at(expose, "default"));
-    if (json_is_null(port) || (unexposed && !on_host && !is_given(json_at(port, "hostPort"))))
+    if (!traefik_port_is_exposed(port, on_host))
         json_object_set_new(entry, "hidden", json_true());
 }
 
@@ -92,6 +94,9 @@ static void read_option(json_t *out, const char *name, const json_t *value)
         json_object_set_new(out, "insecureSkipVerify", json_boolean(is_on(value)));
     if (!strcmp(plain, "core.defaultrulesyntax"))
         json_set_str(out, "syntax", json_or_empty_(value));
+    if (!strncmp(plain, "entrypoints.", strlen("entrypoints.")))
+        traefik_entry_points_set(json_at(out, "entryPoints"), name + strlen("entrypoints."),
+                                 json_or_empty_(value), is_on(value));
     for (size_t i = 0; i < 2; i++) {
         mem_auto char *prefix = mem_printf("entrypoints.%s.", traefik_entry_points[i]);
         if (strncmp(plain, prefix, strlen(prefix)) != 0)
@@ -149,6 +154,7 @@ json_t *traefik_values_read(const json_t *config)
     for (size_t i = 0; i < 2; i++)
         read_port(json_object_ensure(out, traefik_entry_points[i]),
                   json_at(values, "ports", traefik_entry_points[i]), json_bool_at(values, "hostNetwork"));
+    json_object_set_new(out, "entryPoints", traefik_entry_points_read(values));
     read_source_ranges(out, json_at(values, "service"));
     json_object_set(out, "allowCrossNamespace",
                     json_at(values, "providers", "kubernetesCRD", "allowCrossNamespace"));

@@ -18,6 +18,8 @@ extern const char *const traefik_entry_points[2];
  *
  *     web, websecure  {"middlewares": [reference], "options": the reference to a TLSOption, "asDefault",
  *                     "redirects": to HTTPS, "hidden": Ingresses are not reachable there, "blocked": why}
+ *     entryPoints     all others: see entry_points.h
+ *     blocked         why all of them are
  *     networks        from which clients may connect
  *     tlsOptions      {name: spec} of the TLSOptions that the chart would create
  *     tlsStore        the spec of its TLSStore "default"

@@ -256,6 +256,103 @@ static void test_a_stream_bypasses_no_restriction(void **state)
     assert_json(plan.server_names, "{'h:443':'invalid'}");
 }
 
+#define AT(entry_points, host) "'entryPoints':[" entry_points "]," ROUTE("HostSNI(`" host "`)", TO_WEB)
+
+static void put_values(const char *values)
+{
+    mem_auto char *spec = mem_printf("'valuesContent':'%s'", values);
+    put_object(INGRESS_TRAEFIK_CONFIG, "kube-system", "traefik", spec);
+}
+
+static void test_an_entry_point_has_the_port_that_clients_would_use(void **state)
+{
+    static const struct {
+        const char *values;
+        int port; /* 0: it is refused */
+    } cases[] = {
+        {"ports: {my-e: {port: 8022, exposedPort: 22, expose: {default: true}}}", 22},
+        {"ports: {my-e: {port: \\\"8022\\\", expose: true, protocol: tcp}}", 8022},
+        {"ports: {my-e: {port: 8022, hostPort: 23}}", 23},
+        {"{hostNetwork: true, ports: {my-e: {port: 8022}}}", 8022},
+        {"additionalArguments: [--entryPoints.My-E.address=0.0.0.0:24/tcp]", 24},
+        {"additionalArguments: [--entrypoints.my-e.address, \\\":25\\\"]", 25},
+        {"env: [{name: TRAEFIK_ENTRYPOINTS_MY-E_ADDRESS, value: \\\":26\\\"}]", 26},
+        {"{ports: {my-e: {port: 1, exposedPort: 27, expose: true}}, globalArguments: "
+         "[--entrypoints.my-e.address=:1]}",
+         27},
+        {"ports: {my-e: {port: 8022}}", 0},
+        {"ports: {my-e: {port: 8022, expose: {internal: true}}}", 0},
+        {"ports: {my-e: {port: 8022, hostPort: 23, hostIP: 127.0.0.1}}", 0},
+        {"ports: {my-e: {port: 8022, expose: true, protocol: UDP}}", 0},
+        {"ports: {my-e: {port: 8022, expose: true, proxyProtocol: {insecure: true}}}", 0},
+        {"ports: {a: {port: 22, expose: true}, my-e: {port: 22, expose: true}}", 0},
+        {"ports: {my-e: {port: 4294967318, expose: true}}", 0},
+        {"ports: {my-e: null}", 0},
+        {"additionalArguments: [--entrypoints.my-e.address=127.0.0.1:24]", 0},
+        {"additionalArguments: [--entrypoints.my-e.address=:24/udp]", 0},
+        {"additionalArguments: [--entrypoints.my-e.address=:24 ssl]", 0},
+        {"additionalArguments: [--entrypoints.my-e.asDefault]", 0},
+        {"additionalArguments: [--entrypoints.my-e.address=:443]", 0},
+        {"additionalArguments: [--entrypoints.my-e.address=:6444]", 0},
+        {"additionalArguments: [--entrypoints.my-e.address=:7443]", 0},
+        {"additionalArguments: [--entrypoints.my-e.address=:20500]", 0},
+    };
+    (void)state;
+    put(INGRESS_NODES,
+        jq("{'metadata':{'name':'s','annotations':{'" NETWORK_BALANCER "':'api=7443,peers=7444'}}}"));
+    put_object(INGRESS_TCP_ROUTES, "n", "a", AT("'my-e'", "*"));
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        put_values(cases[i].values);
+        if (cases[i].port ? !ingress_plan_is_entry_point(&plan, cases[i].port) || json_array_size(plan.faults)
+                          : json_object_size(plan.sockets) || !count_faults("n/a:IngressRouteTCP", "Refused"))
+            fail_msg("%s: %s", cases[i].values, first_fault("message"));
+    }
+}
+
+static void test_a_route_without_entry_points_gets_the_default_ones(void **state)
+{
+    (void)state;
+    put_object(INGRESS_TCP_ROUTES, "n", "a", PASS);
+    put_values("ports: {a: {port: 1, expose: true}, b: {port: 2}, metrics: {port: 3, expose: true}}");
+    assert_json(plan.server_names, "{'h:443':'n_web_80_tcp','h:1':'n_web_80_tcp'}");
+    put_values("ports: {a: {port: 1, expose: true}, b: {port: 2, expose: true, asDefault: true}}");
+    assert_json(plan.server_names, "{'h:2':'n_web_80_tcp'}");
+    assert_json(plan.faults, "[]");
+}
+
+static void test_an_entry_point_stays_with_the_namespace_that_had_it_first(void **state)
+{
+    (void)state;
+    put_values("ports: {e: {port: 22, expose: true}, websecure: {expose: false}}");
+    put_object(INGRESS_TCP_ROUTES, "o", "a", AT("'e'", "*"));
+    put(INGRESS_RECORDS, json_pack("{s{ss ss} so}", "metadata", "namespace", INGRESS_RECORD_NAMESPACE, "name",
+                                   INGRESS_RECORD_NAME, "data", ingress_claims_print(&plan.claims)));
+    put_object(INGRESS_TCP_ROUTES, "n", "all", "'tls':{}," AT("'e'", "*"));
+    put_object(INGRESS_TCP_ROUTES, "n", "named", "'tls':{}," AT("'e'", "h"));
+    assert_json(plan.server_names, "{'+:22':'o_web_80_tcp'}");
+    assert_int_equal(count_faults("n/all:IngressRouteTCP", "Conflict"), 1);
+    assert_int_equal(count_faults("n/named:IngressRouteTCP", "Conflict"), 1);
+    put_object(INGRESS_TCP_ROUTES, "o", "a", "'tls':{'passthrough':true}," AT("'e'", "g"));
+    assert_json(plan.server_names, "{'g:22':'o_web_80_tcp','h:22':'decrypt:n_web_80_tcp'}");
+}
+
+static void test_an_entry_point_bypasses_no_restriction(void **state)
+{
+    (void)state;
+    put_values("ports: {e: {port: 22, expose: true}}");
+    put_object(INGRESS_TCP_ROUTES, "n", "a", AT("'e'", "h"));
+    assert_json(plan.server_names, "{}");
+    put_object(INGRESS_TCP_ROUTES, "n", "a", "'tls':{}," AT("'websecure'", "*"));
+    assert_json(plan.server_names, "{}");
+    put_object(INGRESS_TCP_ROUTES, "n", "a", ROUTE("HostSNI(`*`) && ClientIP(`10.0.0.0/8`)", TO_WEB));
+    assert_json(plan.server_names, "{'+:22':'invalid'}");
+    put_object(INGRESS_TCP_ROUTES, "n", "a", ROUTE("HostSNI(`*`)", OFFICE TO_WEB));
+    assert_json(plan.server_names, "{'+:22':'invalid'}");
+    put_object(INGRESS_TCP_ROUTES, "n", "a", AT("'e'", "*"));
+    put_values("{ports: {e: {port: 22, expose: true}}, service: {loadBalancerSourceRanges: [10.0.0.0/8]}}");
+    assert_json(plan.server_names, "{'+:22':'invalid'}");
+}
+
 static void test_only_an_administrator_chooses_the_default_certificate(void **state)
 {
     (void)state;
@@ -309,6 +406,10 @@ static const struct CMUnitTest tests[] = {
     CASE(test_weights_multiply),
     CASE(test_a_priority_takes_nothing_from_another_namespace),
     CASE(test_a_stream_bypasses_no_restriction),
+    CASE(test_an_entry_point_has_the_port_that_clients_would_use),
+    CASE(test_a_route_without_entry_points_gets_the_default_ones),
+    CASE(test_an_entry_point_stays_with_the_namespace_that_had_it_first),
+    CASE(test_an_entry_point_bypasses_no_restriction),
     CASE(test_only_an_administrator_chooses_the_default_certificate),
     CASE(test_forward_authentication_does_not_reach_a_wider_route),
     CASE(test_the_longer_timeout_of_ingress_nginx_counts),

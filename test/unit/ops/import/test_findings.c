@@ -59,6 +59,10 @@ static const struct example {
      "not served"},
     {"ingressroutetcps.traefik.io", "{'kind':'IngressRouteTCP','spec':{'entryPoints':['mqtt']}}", "",
      "!entry points"},
+    {"ingressroutetcps.traefik.io", "{'kind':'IngressRouteTCP','spec':{'entryPoints':['mqtt']}}",
+     "'helmchartconfigs.helm.cattle.io':[{'metadata':{'namespace':'kube-system','name':'traefik'},"
+     "'spec':{'valuesContent':'ports: {mqtt: {port: 1883, expose: true}}'}}]",
+     NULL},
     {"traefikservices.traefik.io", "{'kind':'TraefikService','spec':{'mirroring':{}}}", "",
      "blocks the routes"},
     {"ingressroutes.traefik.io", "{}", RUNS("traefik/whoami"), "install Traefik"},
