@@ -324,9 +324,15 @@ static void put_authenticator(const struct rendering *r)
         RULE "set-var(txn.auth_name) var(txn.auth_host),field(1,:),lower\n"                         /**/
         RULE "deny deny_status 500 unless { var(txn.auth_name) -m reg '^[a-z0-9][a-z0-9_.-]*$' }\n" /**/
         RULE "set-var(txn.auth_backend) str(%s:),concat(,txn.auth_name),concat(,txn.auth_path,/?),"
-             "map_beg(" HAPROXY_ROUTES "," INGRESS_NOT_FOUND ":0),field(1,:)\n" /**/
-        RULE "deny deny_status 500 unless { var(txn.auth_backend) -m beg -f " SHARED_SERVICES " %s_ }\n",
-        json_str(r->filter, "scheme"), json_str(r->filter, "namespace"));
+             "map_beg(" HAPROXY_ROUTES "," INGRESS_NOT_FOUND ":0),field(1,:)\n",
+        json_str(r->filter, "scheme"));
+    if (json_bool_at(r->filter, "anyNamespace")) /* only the backends of Services have an underscore */
+        buf_puts(r->out, RULE "deny deny_status 500 unless { var(txn.auth_backend) -m sub _ }\n");
+    else
+        buf_printf(r->out,
+                   RULE "deny deny_status 500 unless { var(txn.auth_backend) -m beg -f " SHARED_SERVICES
+                        " %s_ }\n",
+                   json_str(r->filter, "namespace"));
 }
 
 /* A subrequest that needs one itself would never end. */

@@ -206,9 +206,19 @@ static json_t *service_at(struct planning *p, const json_t *filter)
                      "service", "name", name, "port", "number", json_at(filter, "port"));
 }
 
-static bool may_ask(const struct planning *p, const char *asker, const char *namespace, const char *name)
+/* With that option, whoever writes Traefik's kinds can reach any Service by an IngressRoute anyway. It gives
+ * nothing to the annotations of an Ingress, whose filters have no namespace yet, or to the routes of
+ * Gateways. */
+static bool may_cross_namespaces(const struct planning *p, const json_t *filter)
 {
-    return !strcmp(asker, namespace) ||
+    return json_bool_at(p->traefik, "allowCrossNamespace") && json_at(filter, "namespace") &&
+           !json_at(p->ingress, "spec", "parentRefs");
+}
+
+static bool may_ask(const struct planning *p, const json_t *filter, const char *namespace, const char *name)
+{
+    return (*namespace && json_bool_at(filter, "anyNamespace")) ||
+           !strcmp(json_str(filter, "namespace"), namespace) ||
            ingress_setting_lists(p->plan->settings, SETTING_SHARED_SERVICES, namespace, name);
 }
 
@@ -216,6 +226,8 @@ static int resolve_authenticator(struct planning *p, json_t *filter, struct err 
 {
     json_auto_t *backend = service_at(p, filter);
     const char *namespace = json_str(backend, "namespace"), *name = json_str(backend, "service", "name");
+    if (may_cross_namespaces(p, filter))
+        json_object_set_new(filter, "anyNamespace", json_true());
     if (!p->for_all)
         json_set_str(filter, "namespace", kube_namespace(p->ingress));
     if (!backend) {
@@ -223,10 +235,11 @@ static int resolve_authenticator(struct planning *p, json_t *filter, struct err 
                               json_pack("{ss sO}", "ingress", p->key, "filter", filter));
         return 0;
     }
-    if (!p->for_all && !may_ask(p, kube_namespace(p->ingress), namespace, name))
+    if (!p->for_all && !may_ask(p, filter, namespace, name))
         return err_set(err, ERR_FORBIDDEN,
                        "forward authentication may reach Service %s/%s of another namespace only if the "
-                       "setting " SETTING_SHARED_SERVICES " lists it",
+                       "setting " SETTING_SHARED_SERVICES
+                       " lists it, or from a Middleware with providers.kubernetesCRD.allowCrossNamespace",
                        namespace, name);
     if (json_object_set_new(filter, "backend", planning_backend_name(p, backend)))
         return err_set(err, ERR_NOT_FOUND,
@@ -337,7 +350,7 @@ static void check_authenticator(struct planning *p, const char *subject, json_t 
                         "its requests fail: several rules may apply to the URL for forward authentication at "
                         "%.253s: name the Service in it",
                         host);
-    } else if (!may_ask(p, json_str(filter, "namespace"), json_str_or_empty(backend, "namespace"),
+    } else if (!may_ask(p, filter, json_str_or_empty(backend, "namespace"),
                         json_str_or_empty(backend, "service"))) {
         planning_report(p, subject, "Refused",
                         "its requests fail: forward authentication at %.253s does not lead to a Service of "

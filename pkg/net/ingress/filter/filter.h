@@ -35,8 +35,9 @@ enum ingress_filter_type {
     FILTER_CORS,
     FILTER_BASIC_AUTH, /* secret, realm [removeHeader, userHeader]; the planner adds users */
     /* scheme, host, port, target, relay [method, sendHeaders, copyHeaders, cookies, signIn, namespace: of a
-     * host without dots]. The planner sets namespace to that of the Ingress, and backend if the host is a
-     * Service. relay: the statuses that the client gets, or "*". */
+     * host without dots]. The planner sets namespace to that of the Ingress, anyNamespace if it may ask the
+     * Services of all, and backend if the host is a Service. relay: the statuses that the client gets, or
+     * "*". */
     FILTER_FORWARD_AUTH,
     FILTER_RATE_LIMIT, /* intervalMicros, burst, status [a source, networks: exempt]; the planner adds owner
                         */

@@ -36,6 +36,12 @@ static bool is_given(const json_t *value)
     return !kube_equal(value, NULL);
 }
 
+/* As Go reads a boolean. */
+static bool means_true(const char *text)
+{
+    return !strcasecmp(text, "true") || !strcasecmp(text, "t") || !strcmp(text, "1");
+}
+
 /* ---- the values of the chart ---- */
 
 static void read_port(json_t *entry, const json_t *port, bool on_host)
@@ -79,7 +85,7 @@ static bool mentions(const json_t *value, const char *word)
 /* A flag without a value is the last argument, or is followed by the next flag. */
 static bool is_on(const json_t *value)
 {
-    return !value || *json_or_empty_(value) == '-' || !strcasecmp(json_or_empty_(value), "true");
+    return !value || *json_or_empty_(value) == '-' || means_true(json_or_empty_(value));
 }
 
 /* name: such as entrypoints.web.http.middlewares, in any case and with any separator. */
@@ -156,8 +162,9 @@ json_t *traefik_values_read(const json_t *config)
                   json_at(values, "ports", traefik_entry_points[i]), json_bool_at(values, "hostNetwork"));
     json_object_set_new(out, "entryPoints", traefik_entry_points_read(values));
     read_source_ranges(out, json_at(values, "service"));
-    json_object_set(out, "allowCrossNamespace",
-                    json_at(values, "providers", "kubernetesCRD", "allowCrossNamespace"));
+    const json_t *crosses = json_at(values, "providers", "kubernetesCRD", "allowCrossNamespace");
+    json_object_set_new(out, "allowCrossNamespace",
+                        json_boolean(json_is_true(crosses) || means_true(json_or_empty_(crosses))));
     json_object_set(out, "syntax", json_at(values, "core", "defaultRuleSyntax"));
     json_object_set(out, "tlsStore", json_at(values, "tlsStore", TRAEFIK_STORE));
     read_arguments(out, json_at(values, "globalArguments"));

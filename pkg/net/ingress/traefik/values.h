@@ -24,7 +24,7 @@ extern const char *const traefik_entry_points[2];
  *     tlsOptions      {name: spec} of the TLSOptions that the chart would create
  *     tlsStore        the spec of its TLSStore "default"
  *     syntax          of rules that name none
- *     allowCrossNamespace  IngressRoutes may refer to objects of other namespaces
+ *     allowCrossNamespace  IngressRoutes and forwardAuth may refer to objects of other namespaces
  *     insecureSkipVerify   without a ServersTransport, they accept any certificate of a pod
  */
 json_t *traefik_values_read(const json_t *config);

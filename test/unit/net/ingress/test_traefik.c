@@ -378,6 +378,20 @@ static void test_forward_authentication_does_not_reach_a_wider_route(void **stat
     assert_string_equal(json_str_or_empty(filter, "backend"), INGRESS_UNAVAILABLE);
 }
 
+static void test_only_a_middleware_may_authenticate_across_namespaces(void **state)
+{
+    (void)state;
+    put_object(INGRESS_MIDDLEWARES, "o", "login", "'forwardAuth':{'address':'http://web'}");
+    put_ingress("a", 2020, "'traefik.ingress.kubernetes.io/router.middlewares':'o-login@kubernetescrd'",
+                RULE("/a", WEB));
+    put_ingress("b", 2020, NGINX "auth-url':'http://web.o.svc'", RULE("/b", WEB));
+    assert_string_equal(backend_of("http:h/a/"), INGRESS_UNAVAILABLE);
+    put_values("providers: {kubernetesCRD: {allowCrossNamespace: true}}");
+    const json_t *filter = json_array_get(json_at(plan.backends, backend_of("http:h/a/"), "filters"), 0);
+    assert_string_equal(json_str_or_empty(filter, "backend"), "o_web_80_http");
+    assert_string_equal(backend_of("http:h/b/"), INGRESS_UNAVAILABLE);
+}
+
 static void test_the_longer_timeout_of_ingress_nginx_counts(void **state)
 {
     (void)state;
@@ -412,6 +426,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_an_entry_point_bypasses_no_restriction),
     CASE(test_only_an_administrator_chooses_the_default_certificate),
     CASE(test_forward_authentication_does_not_reach_a_wider_route),
+    CASE(test_only_a_middleware_may_authenticate_across_namespaces),
     CASE(test_the_longer_timeout_of_ingress_nginx_counts),
 };
 UNIT_MAIN(tests)
