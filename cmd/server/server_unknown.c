@@ -154,15 +154,18 @@ static void disable_manifest(struct server_arguments *arguments, const json_t *s
 /* A component's name never means a manifest: traefik.yaml may be what replaces the component traefik. */
 void server_take_disabled(struct server_arguments *arguments, json_t *mistakes)
 {
-    static const char *const only_in_k3s[] = {"runtimes", "gateway-api-crd", "ccm", NULL};
+    static const char *const only_in_k3s[] = {"gateway-api-crd", "ccm", NULL};
     const json_t *setting;
     size_t i;
     arguments->node.disabled_manifests = json_array();
+    arguments->profile.has_runtime_classes = true;
     json_array_foreach(json_at(arguments->settings, "disable"), i, setting)
     {
         const char *name = json_str_or_empty(setting, "value");
         arguments->node.disabled |= node_part_named(name);
-        if (!node_part_named(name) && !schema_has_text(only_in_k3s, name))
+        if (!strcmp(name, "runtimes"))
+            arguments->profile.has_runtime_classes = false;
+        else if (!node_part_named(name) && !schema_has_text(only_in_k3s, name))
             disable_manifest(arguments, setting, mistakes);
     }
 }

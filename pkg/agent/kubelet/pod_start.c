@@ -91,6 +91,17 @@ static int choose_handler(struct kubelet_pod *pod, const json_t *object, char **
     return rc;
 }
 
+/* containerd has no error code for this, and before 2.0 does not list its handlers. */
+static void explain_missing_handler(const json_t *object, struct err *err)
+{
+    if (strstr(err->message, "no runtime for"))
+        err_wrap(
+            err,
+            "this node has no container runtime for the RuntimeClass %s: install it and restart katena, or "
+            "give the pod a nodeSelector",
+            json_str_or_empty(object, "spec", "runtimeClassName"));
+}
+
 /* In the order of the node's own, which are those of a pod in the host's network. */
 static char *addresses_of(const struct kubelet *k, const Cri__PodSandboxNetworkStatus *network)
 {
@@ -286,6 +297,8 @@ static int create_sandbox(struct kubelet_pod *pod, const json_t *object)
         Cri__PodSandboxConfig *config = sandbox_config(pod, object, &context, attempt);
         struct shim_group *group = pod->other_handler ? NULL : shim_groups_join(k->shim_groups, config);
         rc = k->rt->ops->run_sandbox(k->rt, config, handler, &id, &err);
+        if (rc && pod->other_handler)
+            explain_missing_handler(object, &err);
         shim_groups_joined(k->shim_groups, group, id);
         cri_free(config);
     }

@@ -1,8 +1,8 @@
 /*
  * Creates the bootstrap objects of a cluster: its namespaces, the built-in roles (api/bootstrap, compiled
- * in), priority classes, StorageClasses, Traefik's definitions, and the Services of the API and of the
- * cluster's DNS. Each start creates what is missing and changes nothing that exists, so an idle restart
- * writes nothing.
+ * in), priority classes, StorageClasses, RuntimeClasses, Traefik's definitions, and the Services of the API
+ * and of the cluster's DNS. Each start creates what is missing and changes nothing that exists, so an idle
+ * restart writes nothing.
  *
  * The first start writes more than a hundred objects, several at once, so that they share blocks.
  */
@@ -179,6 +179,23 @@ static void create_traefik_definitions(struct batch *batch)
     size_t i;
     json_array_foreach(json_at(list, "items"), i, definition) create_missing(
         batch, "apiextensions.k8s.io", "customresourcedefinitions", json_deep_copy(definition));
+}
+
+/* As in k3s, they exist whether or not any node has their runtime. A node starts without them if a policy
+ * refuses them. */
+static void create_runtime_classes(struct batch *batch, struct client *client)
+{
+    static const char *const names[] = {"crun",   "lunatic", "nvidia",   "nvidia-cdi", "nvidia-experimental",
+                                        "slight", "spin",    "wasmedge", "wasmer",     "wasmtime",
+                                        "wws"};
+    struct err err;
+    if (!api_profile()->has_runtime_classes)
+        return;
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++)
+        create_missing(batch, "node.k8s.io", "runtimeclasses",
+                       json_pack("{s{ss} ss}", "metadata", "name", names[i], "handler", names[i]));
+    if (write_missing(batch, client, &err))
+        log_warn("api", "cannot create the built-in RuntimeClasses: %s", err.message);
 }
 
 /* api/bootstrap/flowcontrol.json has their specs, by resource and name. */
@@ -383,8 +400,10 @@ int bootstrap_run(struct api_server *server, struct err *err)
         create_api_service(&batch);
         rc = write_missing(&batch, client, err);
     }
-    if (!rc)
+    if (!rc) {
         create_dns_service(&batch, client);
+        create_runtime_classes(&batch, client);
+    }
     free(batch.calls);
     json_decref(batch.objects);
     api_local_client_free(client);

@@ -51,10 +51,11 @@ struct api_profile {
     /* Of service account tokens, NULL-terminated and not empty. New tokens have the first issuer, and all
      * audiences unless they name their own. */
     const char *const *issuers, *const *audiences;
-    int64_t token_max_s;     /* their longest lifetime; 0: any */
-    bool exact_token_expiry; /* not even those of API_POD_TOKEN_S are extended */
-    bool allows_all;         /* the bootstrap makes every user an administrator */
-    bool has_ingress;        /* the built-in one, so a new cluster gets Traefik's definitions */
+    int64_t token_max_s;      /* their longest lifetime; 0: any */
+    bool exact_token_expiry;  /* not even those of API_POD_TOKEN_S are extended */
+    bool allows_all;          /* the bootstrap makes every user an administrator */
+    bool has_ingress;         /* the built-in one, so a new cluster gets Traefik's definitions */
+    bool has_runtime_classes; /* the bootstrap creates those of k3s */
     /* No kubelet will come, and Nodes are only objects. So there are no built-in StorageClasses, and no pod
      * is refused for what its Node lacks. */
     bool standalone;

@@ -46,7 +46,6 @@ static const struct check {
     {WORKLOADS, "", WATCHED, find_bandwidth},
     /* k3s itself */
     {WORKLOADS, "", WATCHED, find_node_labels},
-    {WORKLOADS, "", WATCHED, find_runtime_class},
     {WORKLOADS, "", WATCHED, find_host_paths},
     {"addons.k3s.cattle.io", "", WATCHED, find_addon},
     {"etcdsnapshotfiles.k3s.cattle.io", "", WATCHED, find_snapshot},

@@ -37,7 +37,7 @@ finder_check find_traefik_kind, find_traefik_routes, find_traefik_class, find_tr
     find_ingress_annotations, find_blocked_service;
 
 /* findings_workload.c */
-finder_check find_node_labels, find_runtime_class, find_host_paths, find_bandwidth, find_second_provider;
+finder_check find_node_labels, find_host_paths, find_bandwidth, find_second_provider;
 
 /* findings_settings.c */
 finder_check find_corefile, find_custom_dns, find_dns_selector, find_storage_config, find_storage_class,

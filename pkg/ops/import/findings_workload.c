@@ -73,40 +73,6 @@ void find_node_labels(const struct finder *f)
 
 /* ---- the runtime ---- */
 
-static bool has_handler(const struct finder *f, const char *name)
-{
-    const json_t *nodes = finder_list(f, "nodes"), *node, *handler;
-    size_t i, k;
-    json_array_foreach(nodes, i, node)
-    {
-        json_array_foreach(json_at(node, "status", "runtimeHandlers"), k, handler)
-        {
-            if (!strcmp(json_str_or_empty(handler, "name"), name))
-                return true;
-        }
-    }
-    return false;
-}
-
-#define UNDETECTED "nvidia-experimental|lunatic|slight|wws" /* handlers that only k3s looks for */
-
-void find_runtime_class(const struct finder *f)
-{
-    const char *name = json_str(finder_pod(f->object), "spec", "runtimeClassName");
-    if (!matches(name, "@(nvidia|crun|spin|wasmedge|wasmer|wasmtime|" UNDETECTED ")"))
-        return;
-    const json_t *class = finder_get(f, "runtimeclasses.node.k8s.io", "", name);
-    const char *handler = json_str(class, "handler") ?: name;
-    if (!class)
-        finder_add(f, "k3s creates the RuntimeClass %s, and katena does not: create it", name);
-    if (matches(handler, "@(" UNDETECTED ")") && !has_handler(f, handler))
-        finder_add(
-            f,
-            "katena does not detect the runtime %s: use another RuntimeClass, or link an executable that "
-            "takes runc's arguments into runtimes/ of the data directory",
-            handler);
-}
-
 void find_host_paths(const struct finder *f)
 {
     const json_t *volumes = json_at(finder_pod(f->object), "spec", "volumes"), *volume;

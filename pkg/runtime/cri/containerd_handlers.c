@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/subprocess.h"
 #include "cri/oci_runtime.h"
 
 #include <dirent.h>
@@ -17,12 +18,16 @@ static const struct {
     {"crun", "crun", NULL},
     {"nvidia", "nvidia-container-runtime", NULL},
     {"nvidia-cdi", "nvidia-container-runtime.cdi", NULL},
+    {"nvidia-experimental", "nvidia-container-runtime-experimental", NULL},
     {"kata", "containerd-shim-kata-v2", "io.containerd.kata.v2"},
+    {"lunatic", "containerd-shim-lunatic-v1", "io.containerd.lunatic.v1"},
     {"runsc", "containerd-shim-runsc-v1", "io.containerd.runsc.v1"},
+    {"slight", "containerd-shim-slight-v1", "io.containerd.slight.v1"},
     {"spin", "containerd-shim-spin-v2", "io.containerd.spin.v2"},
     {"wasmedge", "containerd-shim-wasmedge-v1", "io.containerd.wasmedge.v1"},
     {"wasmer", "containerd-shim-wasmer-v1", "io.containerd.wasmer.v1"},
     {"wasmtime", "containerd-shim-wasmtime-v1", "io.containerd.wasmtime.v1"},
+    {"wws", "containerd-shim-wws-v1", "io.containerd.wws.v1"},
 };
 
 static char *find_program(const char *name)
@@ -35,7 +40,7 @@ static char *find_program(const char *name)
             return path;
         free(path);
     }
-    return NULL;
+    return subprocess_find(name);
 }
 
 static bool is_free_name(const char *name)

@@ -12,7 +12,6 @@ ln -s "$ROOT/build/tools/crun/usr/bin/crun" "$DATA_DIR/runtimes/"
 # The wrapper of crun cannot be written at first, as on a full disk.
 mkdir "$DATA_DIR/containerd/katena-crun.new"
 runtime_restart_node
-k create -f - <<<'{apiVersion: node.k8s.io/v1, kind: RuntimeClass, metadata: {name: crun}, handler: crun}'
 k create secret generic word --from-literal word=secret
 start() {
     runtime_pod "$1" "runtimeClassName: crun" | k create -f -
