@@ -175,6 +175,8 @@ static int find_next(struct pass *p, struct choice *next)
     const json_t *order;
     json_auto_t *before = p->acme->announced;
     p->acme->announced = json_object();
+    /* The Secrets are trusted once, for the certificates that an earlier release has not recorded. */
+    const bool adopts = json_object_size(p->orders) && !json_object_del(p->data, "account");
     json_object_foreach(p->orders, key, order)
     {
         const bool announced = is_announced(p, before, key, order);
@@ -185,12 +187,12 @@ static int find_next(struct pass *p, struct choice *next)
             continue;
         json_auto_t *certificate = ingress_certificate_summary(secret);
         const int64_t due_s = acme_due_at(order, certificate);
-        if (json_int_or(0, certificate, "until") > p->now_s)
+        if (adopts && json_int_or(0, certificate, "until") > p->now_s)
             acme_issued_add(p->issued, order, certificate);
-        const bool renewal = acme_is_renewal(p->issued, order, certificate, p->now_s);
-        const int64_t at_s = due_s > p->now_s
-                                 ? due_s
-                                 : acme_allowed_at(p->attempts, order, renewal, certificate, p->now_s, &why);
+        const bool renewal = acme_is_renewal(p->issued, order);
+        const json_t *genuine = acme_if_issued(p->issued, order, certificate);
+        const int64_t at_s =
+            due_s > p->now_s ? due_s : acme_allowed_at(p->attempts, order, renewal, genuine, p->now_s, &why);
         if (due_s <= p->now_s && at_s > p->now_s)
             note_failure(p, order, why, at_s);
         if (at_s <= p->now_s && announced)

@@ -90,15 +90,22 @@ void acme_issued_add(json_t *issued, const json_t *order, const json_t *certific
     digest_of(digest, order);
     if (acme_due_at(order, certificate) &&
         (json_object_size(issued) < ISSUED_MAX || json_object_get(issued, digest)))
-        json_set_int(issued, digest,
-                     MAX(json_int_or(0, issued, digest), json_int_or(0, certificate, "until") / DAY_S));
+        json_set_int(issued, digest, json_int_or(0, certificate, "until") / DAY_S);
 }
 
-bool acme_is_renewal(const json_t *issued, const json_t *order, const json_t *certificate, int64_t now_s)
+bool acme_is_renewal(const json_t *issued, const json_t *order)
 {
     char digest[FINGERPRINT_MAX];
     digest_of(digest, order);
-    return json_object_get(issued, digest) || (certificate && last_third_of(certificate) <= now_s);
+    return json_object_get(issued, digest);
+}
+
+const json_t *acme_if_issued(const json_t *issued, const json_t *order, const json_t *certificate)
+{
+    char digest[FINGERPRINT_MAX];
+    digest_of(digest, order);
+    const bool same_day = json_int_or(-1, issued, digest) == json_int_or(0, certificate, "until") / DAY_S;
+    return same_day && acme_due_at(order, certificate) ? certificate : NULL;
 }
 
 /* ---- attempts ---- */

@@ -3,7 +3,7 @@
  * rate limits. Pure. The members of its data:
  *
  *     thumbprint  of the account's key; with it any node answers a challenge
- *     account     only releases before 0.11.0 use it
+ *     account     of releases before 0.11.0, which did not record what was issued
  *     attempts    JSON: [{"time" in seconds, "secret", "hosts", "error": unless it succeeded, "due": when the
  *                 certificate that it got has to be renewed, "renewal": true if it was one}], oldest first
  *     issued      JSON: {digest of the hosts of a certificate: the day on which it expires}
@@ -34,12 +34,16 @@ json_t *acme_attempts(const json_t *record);
 json_t *acme_failures(const json_t *record);
 json_t *acme_issued(const json_t *record, int64_t now_s); /* without those that have expired long ago */
 
-/* Remembers that an order has had a certificate, for when its Secret is deleted. */
+/* Records that the CA has issued a certificate for an order. */
 void acme_issued_add(json_t *issued, const json_t *order, const json_t *certificate);
 
-/* Whether its hosts have had a certificate, or the one in its Secret, which may be NULL, is about to expire.
- */
-bool acme_is_renewal(const json_t *issued, const json_t *order, const json_t *certificate, int64_t now_s);
+/* Whether the CA has issued a certificate for its hosts. A Secret cannot show that, because its namespace may
+ * put any certificate there. */
+bool acme_is_renewal(const json_t *issued, const json_t *order);
+
+/* The certificate of an order's Secret if its hosts and its day of expiry are those in the record; else NULL.
+ * Only such a one may shorten the pauses between attempts. */
+const json_t *acme_if_issued(const json_t *issued, const json_t *order, const json_t *certificate);
 
 /* Appends an attempt that counts as failed until it has succeeded, and returns it, borrowed. Drops
  * those that no limit counts any more. */

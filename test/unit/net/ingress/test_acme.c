@@ -132,14 +132,16 @@ static json_t *certificate_for(const json_t *order, int64_t from_s, int64_t life
 /* Renews a certificate for a month, at a CA where so many attempts fail before each success. */
 static void assert_renewed_in_time(int64_t lifetime_s, int failures)
 {
-    json_auto_t *attempts = json_array(), *order = same_host(0),
+    json_auto_t *attempts = json_array(), *issued = json_object(), *order = same_host(0),
                 *certificate = certificate_for(order, START_S, lifetime_s);
     const char *why;
     int64_t now_s = START_S;
     for (int count = 1; now_s < START_S + (30 * DAY_S); count++) {
         now_s = MAX(now_s, acme_due_at(order, certificate));
-        const bool renewal = acme_is_renewal(NULL, order, certificate, now_s);
-        now_s = acme_allowed_at(attempts, order, renewal, certificate, now_s, &why);
+        acme_issued_add(issued, order, certificate);
+        const bool renewal = acme_is_renewal(issued, order);
+        now_s = acme_allowed_at(attempts, order, renewal, acme_if_issued(issued, order, certificate), now_s,
+                                &why);
         assert_true(now_s < json_int_or(0, certificate, "until"));
         json_t *attempt = acme_attempt_add(attempts, order, renewal, now_s);
         if (count % (failures + 1))
@@ -182,7 +184,7 @@ static void test_other_namespaces_cannot_keep_a_host_from_its_certificate(void *
         json_auto_t *order = same_domain_in_all_namespaces(i);
         json_object_del(acme_attempt_add(attempts, order, false, START_S), "error");
     }
-    assert_false(acme_is_renewal(issued, own, NULL, START_S));
+    assert_false(acme_is_renewal(issued, own));
     assert_int_equal(acme_allowed_at(attempts, own, false, NULL, START_S, &why), START_S + (7 * DAY_S));
 
     acme_issued_add(issued, own, certificate);
@@ -190,9 +192,28 @@ static void test_other_namespaces_cannot_keep_a_host_from_its_certificate(void *
     json_auto_t *record = json_pack("{s{ss}}", "data", "issued", text);
     json_auto_t *later = acme_issued(record, START_S + (100 * DAY_S)),
                 *too_late = acme_issued(record, START_S + (200 * DAY_S));
-    assert_true(acme_is_renewal(later, own, NULL, START_S));
+    assert_true(acme_is_renewal(later, own));
     assert_int_equal(json_object_size(too_late), 0);
     assert_int_equal(acme_allowed_at(attempts, own, true, NULL, START_S, &why), START_S);
+}
+
+static void test_a_planted_certificate_does_not_shorten_the_pause(void **state)
+{
+    json_auto_t *attempts = json_array(), *issued = json_object(), *order = same_host(0),
+                *genuine = certificate_for(order, START_S, 90 * DAY_S),
+                *expired = certificate_for(order, START_S - 1, 1),
+                *of_others = certificate_for(order, START_S + (90 * DAY_S) - 1, 1);
+    const char *why;
+    (void)state;
+    json_object_set_new(of_others, "names", json_array());
+    acme_issued_add(issued, order, genuine);
+    acme_attempt_add(attempts, order, true, START_S);
+    assert_int_equal(
+        acme_allowed_at(attempts, order, true, acme_if_issued(issued, order, expired), START_S, &why),
+        START_S + 60);
+    assert_int_equal(
+        acme_allowed_at(attempts, order, true, acme_if_issued(issued, order, of_others), START_S, &why),
+        START_S + 60);
 }
 
 static void test_a_clock_that_was_ahead_delays_nothing(void **state)
@@ -214,6 +235,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_no_limit_lets_a_certificate_expire),
     CASE(test_a_certificate_that_is_due_at_once_is_not_ordered_in_a_loop),
     CASE(test_other_namespaces_cannot_keep_a_host_from_its_certificate),
+    CASE(test_a_planted_certificate_does_not_shorten_the_pause),
     CASE(test_a_clock_that_was_ahead_delays_nothing),
 };
 UNIT_MAIN(tests)
