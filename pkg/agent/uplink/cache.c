@@ -4,12 +4,14 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "katena_version.h"
 #include "uplink/uplink_plan.h"
 
 /* A server that is merging histories may refuse an object that is still needed. */
 #define RETRIES 3
 #define RETRY_US (5 * SECOND_US)
 #define RECHECK_US (60 * SECOND_US)
+#define RELEASE_KEY "release" /* in CACHE_STATE */
 
 /* Takes the message. */
 static void send_message(const struct uplink *u, json_t *message)
@@ -85,6 +87,23 @@ struct feed *cache_open(struct uplink *u, const char *id)
     if (subscribes)
         cache_subscribe(u, f);
     return f;
+}
+
+void cache_note_release(struct uplink *u)
+{
+    json_auto_t *release = json_pack("{ss}", "version", KATENA_VERSION);
+    cache_put(u, cache_feed(u, CACHE_STATE), RELEASE_KEY, release);
+}
+
+/* After an upgrade, the ingress may read more kinds of other projects, and serves without them as it did
+ * before. Otherwise such a feed has been lost, and may have had restrictions. */
+bool cache_may_lack(const struct uplink *u, const struct feed *f)
+{
+    if (u->mux || *f->what.name)
+        return !u->mux;
+    json_auto_t *release = cache_get(cache_feed(u, CACHE_STATE), RELEASE_KEY);
+    return agent_feed_is_custom(f->what.resource) && strcmp(f->what.resource->group, "katena.io") != 0 &&
+           strcmp(json_str_or_empty(release, "version"), KATENA_VERSION) != 0;
 }
 
 void cache_drop(struct uplink *u, struct feed *f)

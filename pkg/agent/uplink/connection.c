@@ -107,6 +107,7 @@ static void on_state(struct connection *c, json_t *state)
     u->state = json_copy(state);
     json_set_str(u->state, "url", c->url);
     cache_put(u, cache_feed(u, CACHE_STATE), CACHE_STATE, u->state);
+    cache_note_release(u);
     ping(c);
     announce(u);
     if (u->mux)

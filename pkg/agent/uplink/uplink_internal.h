@@ -84,6 +84,10 @@ struct feed *cache_feed(const struct uplink *u, const char *id);
 /* Makes and subscribes to it if it is new, or was refused. */
 struct feed *cache_open(struct uplink *u, const char *id);
 void cache_drop(struct uplink *u, struct feed *feed);
+/* Records that this release has been online, and so could fetch all feeds that it knows. */
+void cache_note_release(struct uplink *u);
+/* Whether a feed that is not known may count as empty until a server has been reached. */
+bool cache_may_lack(const struct uplink *u, const struct feed *feed);
 void cache_subscribe(struct uplink *u, struct feed *feed);
 void cache_recheck(struct uplink *u);
 void cache_recheck_later(struct uplink *u);

@@ -93,7 +93,7 @@ struct client_watch *uplink__watch_start(struct client *client, const struct cli
     for (const struct feed *f = u->feeds; f; f = f->next)
         if (covers(w, f))
             json_object_foreach(f->texts, key, text) enqueue(u, w, f, CLIENT_ADDED, text);
-    if (!own || own->known || (*own->what.name && !u->mux))
+    if (!own || own->known || cache_may_lack(u, own))
         enqueue(u, w, own, CLIENT_SYNCED, NULL);
     pthread_mutex_unlock(&u->lock);
     return &w->base;

@@ -274,6 +274,14 @@ static const json_t *find_client_ca(void *arg, const json_t *secret)
     return read_secret(m, secret, m->client_cas, ingress_client_ca_of);
 }
 
+/* With the lock. The namespaces matter only for Gateways, and the cache of an earlier release may lack them.
+ */
+static bool is_known(const struct ingress_mirror *m, enum ingress_kind kind)
+{
+    return m->kinds[kind].synced ||
+           (kind == INGRESS_NAMESPACES && !json_object_size(m->kinds[INGRESS_GATEWAYS].objects));
+}
+
 bool ingress_mirror_read(struct ingress_mirror *m, bool all, struct ingress_world *out)
 {
     bool known = true;
@@ -287,7 +295,7 @@ bool ingress_mirror_read(struct ingress_mirror *m, bool all, struct ingress_worl
     out->has_gateway_api = !m->on_agent && m->kinds[INGRESS_GATEWAYS].watched->resource;
     pthread_mutex_lock(&m->lock);
     for (enum ingress_kind kind = 0; kind < INGRESS_KINDS; kind++)
-        known &= m->kinds[kind].synced || !(all || (sources[kind].flags & ALWAYS));
+        known &= is_known(m, kind) || !(all || (sources[kind].flags & ALWAYS));
     for (enum ingress_kind kind = 0; known && kind < INGRESS_KINDS; kind++)
         if (all || (sources[kind].flags & ALWAYS))
             out->objects[kind] = json_copy(m->kinds[kind].objects);
