@@ -566,7 +566,7 @@ static bool judge_ingress_routes(json_t *problems, const json_t *record, int64_t
     for (size_t i = 0; i < json_array_size(blocked); i++) {
         json_auto_t *route = ingress_subject_reference(json_or_empty_(json_array_get(blocked, i)), NULL);
         problem_of_object(problems, PROBLEM_INGRESS_UNAVAILABLE, route, "has routes that are not served",
-                          "See its Events for the reason.");
+                          "See its Events, or the conditions in its status, for the reason.");
     }
     return !json_array_size(blocked);
 }

@@ -68,29 +68,25 @@ void ingress_claims_free(struct ingress_claims *claims)
         json_decref(claims->of[kind]);
 }
 
-void ingress_record_blocked(json_t *data, const json_t *carried)
+json_t *ingress_blocked_print(const json_t *blocked)
 {
     json_auto_t *counts = json_object();
     buf_auto struct buf text = BUF_INIT;
     size_t count, listed = 0;
-    mem_auto const char **subjects = json_sorted_keys(carried, &count);
+    mem_auto const char **subjects = json_sorted_keys(blocked, &count);
     for (size_t i = 0; i < count && listed < BLOCKED_MAX; i++) {
         mem_auto char *namespace = mem_strndup(subjects[i], strcspn(subjects[i], "/"));
         const int64_t before = json_int_or(0, counts, namespace);
-        const bool is_ingress = !strchr(subjects[i], ':');
-        if (is_ingress || json_bool_at(carried, subjects[i]) || before == BLOCKED_PER_NAMESPACE)
+        if (before == BLOCKED_PER_NAMESPACE)
             continue;
         json_set_int(counts, namespace, before + 1);
         buf_printf(&text, "%s\n", subjects[i]);
         listed++;
     }
-    if (listed)
-        json_set_str(data, "blocked", text.data);
-    else
-        json_object_del(data, "blocked");
+    return listed ? json_string(text.data) : NULL;
 }
 
 json_t *ingress_recorded_blocked(const json_t *data)
 {
-    return ingress_words(json_str_or_empty(data, "blocked"));
+    return ingress_words(json_str_or_empty(data, INGRESS_RECORD_BLOCKED));
 }

@@ -35,9 +35,12 @@ json_t *ingress_claims_print(const struct ingress_claims *claims);
 
 void ingress_claims_free(struct ingress_claims *claims);
 
-/* IngressRoutes have no status, so the same ConfigMap lists those that are not served in full, for alerts.
- * carried: as in a plan. The list is limited, also for each namespace. */
-void ingress_record_blocked(json_t *data, const json_t *carried);
+/* The same ConfigMap lists the objects that are not served in full, for alerts. */
+#define INGRESS_RECORD_BLOCKED "blocked"
+
+/* The text for a set of subjects, a new string; NULL if that is empty. The list is limited, also for each
+ * namespace. */
+json_t *ingress_blocked_print(const json_t *blocked);
 json_t *ingress_recorded_blocked(const json_t *data); /* a new array of subjects */
 
 #endif

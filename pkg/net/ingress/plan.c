@@ -89,6 +89,8 @@ json_t *planning_text(const char *format, ...)
 void planning_report(struct planning *p, const char *ingress, const char *reason, const char *format, ...)
 {
     json_t *reported = json_object_ensure(p->reported, ingress);
+    if (is(reason, "Refused") || is(reason, "TooLarge") || is(reason, "BadPath"))
+        planning_first_time(p->plan->incomplete, ingress);
     if (json_object_size(reported) >= FAULTS_MAX)
         return;
     va_list args;
@@ -278,6 +280,7 @@ static void begin_plan(struct ingress_plan *plan, const struct ingress_world *wo
     const char *thumbprint = acme_thumbprint(json_at(world->objects[INGRESS_ACME], ACME_RECORD_KEY));
     *plan =
         (struct ingress_plan){.carried = json_object(),
+                              .incomplete = json_object(),
                               .ports = json_object(),
                               .routes = json_object(),
                               .conditions = json_array(),
@@ -433,6 +436,7 @@ void ingress_plan_make(struct ingress_plan *plan, const struct ingress_world *wo
 void ingress_plan_free(struct ingress_plan *plan)
 {
     json_decref(plan->carried);
+    json_decref(plan->incomplete);
     json_decref(plan->ports);
     json_decref(plan->routes);
     json_decref(plan->conditions);

@@ -97,7 +97,8 @@ struct ingress_world {
  */
 struct ingress_plan {
     json_t *carried; /* subject of an Ingress or IngressRoute of ours: false when a part of it is blocked */
-    json_t *ports;   /* subject of an IngressRouteTCP or UDP: [port]; all others use 80 and 443 */
+    json_t *incomplete; /* a set of subjects of which a path, a host or a port is not served */
+    json_t *ports;      /* subject of an IngressRouteTCP or UDP: [port]; all others use 80 and 443 */
     /* route: {"backend", "ingress": its subject, "guarded": closed, or for some clients only, "rank"; if
      * overrides apply to it, "order" and "namespace"} */
     json_t *routes;

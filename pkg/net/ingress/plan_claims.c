@@ -111,8 +111,8 @@ bool planning_claim_host(struct planning *p, const char *host)
     const char *other = find_other_user(p, p->users, host);
     const char *first = is_recorded_as_own(p, CLAIM_HOST, host) ? NULL : find_other_user(p, p->recorded_users, host) ?: other;
     if (first && p->world->exclusive_hosts) {
-        planning_fault(p, "Conflict", "%s is ignored: hosts are exclusive, and %s was first",
-                       *host ? host : "the rule without a host", ingress_subject_title(first).text);
+        planning_lose(p, "%s is ignored: hosts are exclusive, and %s was first",
+                      *host ? host : "the rule without a host", ingress_subject_title(first).text);
         return false;
     }
     if (other && *host) {

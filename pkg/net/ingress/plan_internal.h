@@ -81,10 +81,15 @@ void planning_end_ingress(struct planning *p);
 /* It is not added, and its namespace's routes for its hosts are closed at the end. */
 void planning_leave_out(struct planning *p);
 
-/* Each message once, and a limited number for an Ingress. */
+/* Each message once, and a limited number for an Ingress. The reasons Refused, TooLarge and BadPath also make
+ * it incomplete. */
 void planning_report(struct planning *p, const char *ingress, const char *reason, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 #define planning_fault(p, ...) planning_report((p), (p)->key, __VA_ARGS__)
+
+/* A Conflict by which the object at hand is incomplete. */
+#define planning_lose(p, ...) \
+    (planning_first_time((p)->plan->incomplete, (p)->key), planning_fault((p), "Conflict", __VA_ARGS__))
 
 /* A new string for a message, of bounded length. */
 json_t *planning_text(const char *format, ...) __attribute__((format(printf, 1, 2)));

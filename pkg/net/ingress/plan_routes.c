@@ -133,6 +133,8 @@ bool planning_add_rule(struct planning *p, const char *place, const struct plann
     const char *other = add_routes(p, rival ? NULL : p->plan->routes, place, rule) ?: rival;
     const size_t end = strcspn(place, "?"),
                  len = end - (place[end - 1] == '/' && strcspn(place, "/") < end - 1);
+    if (rival)
+        planning_first_time(p->plan->incomplete, p->key);
     if (rival && rule->guarded)
         note_displaced(p, place);
     if (other)

@@ -28,8 +28,8 @@ static bool is_catch_all(const char *host)
 
 static void report_conflict(struct planning *p, const char *host, int port, const char *other)
 {
-    planning_fault(p, "Conflict", "connections for %s at port %d stay with %s",
-                   is_catch_all(host) ? "any host" : host, port, ingress_subject_title(other).text);
+    planning_lose(p, "connections for %s at port %d stay with %s", is_catch_all(host) ? "any host" : host,
+                  port, ingress_subject_title(other).text);
 }
 
 /* A stream takes all paths of a host, so a namespace that only shares the host cannot have one. Likewise,
@@ -143,9 +143,8 @@ static void finish_stream(struct planning *p, const char *key, const json_t *str
     const int port = (int)json_int_or(0, stream, "port");
     snprintf(p->key, sizeof(p->key), "%s", json_str_or_empty(stream, "ingress"));
     if (port == INGRESS_HTTPS_PORT && yields_to_https(p, host)) {
-        planning_fault(p, "Conflict",
-                       "%s is served as HTTPS, because rules of this namespace would be bypassed otherwise",
-                       host);
+        planning_lose(p, "%s is served as HTTPS, because rules of this namespace would be bypassed otherwise",
+                      host);
         return;
     }
     if (find_catch_all(p, port)) {

@@ -14,6 +14,7 @@
 #include "codec/json.h"
 #include "ingress/acme/acme.h"
 #include "ingress/acme/record.h"
+#include "ingress/blocked.h"
 #include "ingress/gateway/writer.h"
 #include "ingress/mirror.h"
 #include "ingress/settings.h"
@@ -23,6 +24,7 @@
 #define RETRY_MIN_US INT64_C(100000)
 #define RETRY_MAX_US INT64_C(15000000)
 #define STATUSES_US INT64_C(2000000) /* of one pass, for those of Ingresses; then a newer plan is taken */
+#define DISPUTE_US INT64_C(60000000)
 
 struct publisher {
     struct client *client;
@@ -40,6 +42,8 @@ struct publisher {
     json_t *carried;               /* of the last plan */
     json_t *reported;              /* its faults */
     json_t *gateways;              /* see gateway_release */
+    json_t *blocked;               /* the list of the last plan */
+    int64_t blocked_us;            /* when it last replaced the recorded one; 0: never, or in vain */
     int64_t retry_us;
 };
 
@@ -129,17 +133,39 @@ static void write_record(struct pass *p, json_t *data)
     else
         rc = client_create(client, &kube_configmaps, INGRESS_RECORD_NAMESPACE, record, NULL, &err);
     p->failed |= rc != 0;
+    p->pub->blocked_us = rc ? 0 : p->pub->blocked_us;
     if (rc && rc != ERR_CONFLICT && rc != ERR_EXISTS && rc != ERR_NOT_FOUND)
         log_warn("ingress", "configmaps %s: %s", INGRESS_RECORD_KEY, err.message);
 }
 
+/* The list to write, borrowed. While all servers write it, those of other releases or with other options may
+ * disagree. So a server repeats the same list at most once in DISPUTE_US. */
+static json_t *choose_blocked(struct pass *p, json_t *recorded, bool is_only_writer)
+{
+    struct publisher *pub = p->pub;
+    json_auto_t *subjects = p->of->withdraws ? NULL : ingress_find_blocked(&p->of->plan, &p->of->world),
+                *before = pub->blocked;
+    pub->blocked = ingress_blocked_print(subjects);
+    if (kube_equal(pub->blocked, recorded))
+        return recorded;
+    if (!is_only_writer && pub->blocked_us && kube_equal(pub->blocked, before) &&
+        clock_mono_us() - pub->blocked_us < DISPUTE_US) {
+        p->failed = true;
+        return recorded;
+    }
+    pub->blocked_us = clock_mono_us();
+    return pub->blocked;
+}
+
 /* The options of servers may differ, so all but the leader only delete the claims. */
-static void record_claims(struct pass *p, bool leads)
+static void record_claims(struct pass *p, bool leads, bool is_only_writer)
 {
     json_auto_t *claims = ingress_claims_print(&p->of->plan.claims), *data = json_object();
     json_t *recorded = json_at(p->of->world.objects[INGRESS_RECORDS], INGRESS_RECORD_KEY, "data");
     json_object_update(data, leads || !claims ? claims : recorded);
-    ingress_record_blocked(data, p->of->withdraws ? NULL : p->of->plan.carried);
+    json_object_del(data, INGRESS_RECORD_BLOCKED);
+    json_object_set(data, INGRESS_RECORD_BLOCKED,
+                    choose_blocked(p, json_at(recorded, INGRESS_RECORD_BLOCKED), is_only_writer));
     write_record(p, json_object_size(data) ? data : NULL);
 }
 
@@ -247,7 +273,7 @@ static void publish(struct pass *p)
     const bool is_served = ingress_is_served(&of->world);
     const bool leads = speaks_for_all && is_served && (first || leads_for_agents(pub));
     if (speaks_for_all)
-        record_claims(p, leads);
+        record_claims(p, leads, first);
     order_certificates(p, leads, speaks_for_all && !is_served);
     report_faults(p, speaks_for_all && !of->withdraws ? 0 : of->common_faults);
     if (speaks_for_all)
@@ -361,6 +387,7 @@ void publisher_free(struct publisher *publisher)
     json_decref(publisher->carried);
     json_decref(publisher->reported);
     json_decref(publisher->gateways);
+    json_decref(publisher->blocked);
     pthread_mutex_destroy(&publisher->lock);
     free(publisher->node);
     free(publisher);

@@ -2,6 +2,7 @@
  * e2e/clients/traefik.py compares the meaning of rules with Traefik. */
 #include "world.h"
 
+#include "ingress/blocked.h"
 #include "ingress/filter/filter.h"
 #include "ingress/traefik/rule.h"
 
@@ -195,17 +196,49 @@ static void test_the_chart_allows_other_transports(void **state)
     assert_false(is_served_by_transport("kube-system-t@kubernetescrd"));
 }
 
+static void put_serving_node(void)
+{
+    put(INGRESS_NODES, jq("{'metadata':{'name':'s','annotations':{'" NETWORK_INGRESS_PORTS "':'80,443'}}}"));
+}
+
+static void assert_blocked(const char *wanted)
+{
+    json_auto_t *subjects = ingress_find_blocked(&plan, &world), *text = ingress_blocked_print(subjects);
+    assert_string_equal(json_or_empty_(text), wanted);
+}
+
+static void test_whatever_loses_requests_is_listed_as_blocked(void **state)
+{
+    (void)state;
+    put_object(INGRESS_ROUTES, "n", "a", ROUTE("Host(`g`)", TO_WEB));
+    assert_blocked("n/a:IngressRoute\n");
+    put_serving_node();
+    put_ingress("a", 2020, "", RULE("/", WEB));
+    put_ingress("same-namespace", 2021, "", RULE("/", WEB));
+    put_ingress("no-address", 2021, NGINX "auth-url':'?'", RULE("/closed", WEB));
+    assert_blocked("");
+    put_in("o", "second", 2021, "", RULE("/", WEB));
+    put_ingress("pattern", 2021, NGINX "use-regex':'true'", RULE("/v[0-9]+", WEB));
+    put_object(INGRESS_TCP_ROUTES, "n", "partly",
+               "'entryPoints':['websecure','absent'],'tls':{}," ROUTE("HostSNI(`t`)", TO_WEB));
+    assert_blocked("n/partly:IngressRouteTCP\nn/pattern\no/second\n");
+    world.exclusive_hosts = true;
+    put_object(INGRESS_ROUTES, "o", "a", ROUTE("Host(`g`) && Path(`/o`)", TO_WEB));
+    assert_blocked("n/partly:IngressRouteTCP\nn/pattern\no/a:IngressRoute\no/second\n");
+}
+
 static void test_one_namespace_cannot_hide_the_blocked_routes_of_another(void **state)
 {
-    json_auto_t *data = json_object();
     (void)state;
+    put_serving_node();
     put_object(INGRESS_ROUTES, "o", "served", ROUTE("Host(`h`)", TO_WEB));
     put_object(INGRESS_ROUTES, "o", "invalid", ROUTE("Host(", TO_WEB));
     for (int i = 0; i < 300; i++) {
         mem_auto char *subject = mem_printf("n/%d:IngressRoute", i);
         json_object_set_new(plan.carried, subject, json_false());
     }
-    ingress_record_blocked(data, plan.carried);
+    json_auto_t *subjects = ingress_find_blocked(&plan, &world),
+                *data = json_pack("{so}", INGRESS_RECORD_BLOCKED, ingress_blocked_print(subjects));
     json_auto_t *blocked = ingress_recorded_blocked(data);
     assert_int_equal(json_array_size(blocked), 11);
     assert_string_equal(json_string_value(json_array_get(blocked, 10)), "o/invalid:IngressRoute");
@@ -416,6 +449,7 @@ static const struct CMUnitTest tests[] = {
     CASE(test_a_transport_that_cannot_be_honoured_blocks),
     CASE(test_a_service_without_weight_needs_no_transport),
     CASE(test_the_chart_allows_other_transports),
+    CASE(test_whatever_loses_requests_is_listed_as_blocked),
     CASE(test_one_namespace_cannot_hide_the_blocked_routes_of_another),
     CASE(test_weights_multiply),
     CASE(test_a_priority_takes_nothing_from_another_namespace),
