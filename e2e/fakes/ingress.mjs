@@ -5,7 +5,8 @@
 //   inspect ADDRESS answers with the request as JSON at 18006, and authenticates by the cookie "session" at 18007
 //   decrypt ADDRESS KEY CERTIFICATE   ends TLS at 18008, and passes the connections on to 18006
 //   relay ADDRESS KEY CERTIFICATE   passes port 14001 on to an ACME CA at 14000, and lists a challenge without a token first
-//   greet ADDRESS   says hello at 18009 before the client has sent anything, as SSH and SMTP do
+//   greet ADDRESS   says hello at 18009 before the client has sent anything, as SSH and SMTP do; at 18010 it answers
+//                   with the first 12 bytes that it gets if they are not text, and else with the first line
 //   grpc HOST       prints the answer of a call and its status
 //   busy HOST FILE  asks over new and kept connections and a WebSocket until FILE is gone, and fails with the first
 //                   that fails. In the end it prints who answers a connection that was idle all the while.
@@ -43,6 +44,9 @@ function serve(address) {
 
 function greet(address) {
   net.createServer((socket) => socket.on("error", () => {}).end("hello\n")).listen(18009, address);
+  net.createServer((socket) => socket.on("error", () => {}).once("data", (data) => {
+    socket.end(`${data[0] < 32 ? data.toString("hex", 0, 12) : data.toString().split("\r")[0]}\n`);
+  })).listen(18010, address);
 }
 
 // /hold answers when /release is requested, and /cookies sets 60 KB of them.

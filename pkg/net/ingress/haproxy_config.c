@@ -122,6 +122,9 @@ static char *server_options(const json_t *backend, const struct variant *variant
         buf_puts(&text, " verify none");
     if (name)
         buf_printf(&text, " sni str(%s)", name);
+    if (json_at(backend, "tls", "proxyProtocol"))
+        buf_puts(&text,
+                 json_int_or(0, backend, "tls", "proxyProtocol") == 1 ? " send-proxy" : " send-proxy-v2");
     return mem_printf("%s%s", variant->options, buf_str(&text));
 }
 

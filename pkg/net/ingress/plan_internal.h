@@ -168,7 +168,9 @@ struct planning_service {
     int port;
     const char *protocol;  /* NULL: as the Service says; TLS to the pods also overrules "h2c" */
     const char *port_name; /* if port is 0 */
-    json_t *tls; /* for HTTPS, all optional: {"serverName", "ca": see planning_read_cas, "disableHTTP2"} */
+    /* How connections begin; all optional. For HTTPS {"serverName", "ca": see planning_read_cas,
+     * "disableHTTP2"}, and for TCP {"proxyProtocol": its version}. */
+    json_t *tls;
 };
 
 bool planning_service_has_tls(struct planning *p, const struct planning_service *service);

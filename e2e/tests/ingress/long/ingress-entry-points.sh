@@ -45,6 +45,7 @@ spec:
       ssh: {port: 8022, exposedPort: 2222, expose: {default: true}, protocol: TCP}
       secure: {port: 8883, expose: true}
       mixed: {port: 7000, expose: true}
+      mail: {port: 2525, expose: true}
       held: {port: 7001, expose: true}
       unused: {port: 7002, expose: true}
       inner: {port: 7003}
@@ -87,6 +88,19 @@ wait_equal 60 b get https://any.test:7000/
 check_equal "$(get https://ended.test:8883/) $(subject ended.test:8883) $(subject pod.test:8883) $(subject pod.test)" "a ended pod pod"
 check_equal "$(get https://other.test:8883/) $(get http://ended.test:8883/) $(get "https://$address:7000/")" "closed closed b"
 check_equal "$(greeting 2222)" hello
+
+echo "the client's address by the PROXY protocol"
+service mail 18010 | k apply -f -
+# proxied OPTIONS [MEMBERS]
+proxied() {
+    traefik_object IngressRouteTCP mail "{entryPoints: [mail], routes: [{match: 'HostSNI(<*>)',
+        services: [{name: mail, port: 80, proxyProtocol: $1}]}], ${2:-}}" | k apply -f -
+}
+proxied '{}'
+wait_equal 60 0d0a0d0a000d0a515549540a greeting 2525
+proxied '{version: 1}' 'tls: {}'
+header() { timeout 5 openssl s_client -quiet -connect "$address:2525" </dev/null 2>/dev/null | cut -d' ' -f1-4,6 || true; }
+wait_equal 60 "PROXY TCP4 $address $address 2525" header
 
 echo "what cannot be served"
 {

@@ -28,6 +28,21 @@ static struct planning_service service_of(const json_t *entry)
         json_str(entry, "protocol"),  json_str(entry, "port"), json_at(entry, "tls")};
 }
 
+/* Traefik's default is version 2. */
+static int read_proxy_protocol(struct reading *r, json_t *options, const json_t *asked)
+{
+    const json_t *version = json_at(asked, "version");
+    const int64_t number = version ? json_integer_value(version) : 2;
+    if (!asked || json_is_null(asked))
+        return 0;
+    if (traefik_check_fields(r->p, asked, " version ", "", r->err))
+        return r->err->code;
+    if (number != 1 && number != 2)
+        return err_set(r->err, ERR_INVALID, "the version of proxyProtocol has to be 1 or 2");
+    json_set_int(options, "proxyProtocol", number);
+    return 0;
+}
+
 static int read_service(struct reading *r, const char *namespace, const json_t *reference, double share)
 {
     const char *scheme = json_str_or_empty(reference, "scheme"), *name = json_str_or_empty(reference, "name");
@@ -45,6 +60,7 @@ static int read_service(struct reading *r, const char *namespace, const json_t *
     const json_t *transport = json_at(reference, "serversTransport");
     mem_auto char *key = mem_printf("%s/%s", namespace, name);
     if (planning_check_service(r->p, &service, r->err) ||
+        (r->tcp && read_proxy_protocol(r, service.tls, json_at(reference, "proxyProtocol"))) ||
         ((share > 0 || transport) && traefik_read_transport(r->p, &service, transport, r->err)) ||
         ingress_sticky_read_cookie(json_at(entry, "filters"), json_at(reference, "sticky", "cookie"),
                                    planning_use_key(r->p, INGRESS_SERVICES, key), r->err))
@@ -80,7 +96,7 @@ static int read_traefik_service(struct reading *r, const char *namespace, const 
 
 static int read_reference(struct reading *r, const char *own, const json_t *reference, double share)
 {
-    static const char for_tcp[] = " name namespace nativeLB nodePortLB port weight ";
+    static const char for_tcp[] = " name namespace nativeLB nodePortLB port proxyProtocol weight ";
     static const char for_http[] =
         " kind name namespace nativeLB nodePortLB passHostHeader port scheme serversTransport sticky weight ";
     static const char ignored[] = " healthCheck passiveHealthCheck responseForwarding strategy ";
