@@ -5,6 +5,7 @@
 #include "host/netlink_request.h"
 
 #include <net/if.h>
+#include <netinet/ether.h>
 
 #include <linux/rtnetlink.h>
 #include <linux/veth.h>
@@ -39,22 +40,30 @@ static void begin_up(struct buf *request, uint16_t flags, unsigned index)
     netlink_begin(request, RTM_NEWLINK, flags, &head, sizeof(head));
 }
 
-/* seed: of the MAC address, which is locally administered. */
-static void put_identity(struct buf *request, const char *name, uint64_t seed, int mtu)
+/* A locally administered one. */
+static struct ether_addr mac_from(uint64_t seed)
 {
-    uint8_t mac[6] = {0x02};
-    memcpy(mac + 1, &seed, sizeof(mac) - 1);
+    struct ether_addr mac = {{0x02}};
+    memcpy(mac.ether_addr_octet + 1, &seed, sizeof(mac) - 1);
+    return mac;
+}
+
+static void put_identity(struct buf *request, const char *name, struct ether_addr mac, int mtu)
+{
     put_text(request, IFLA_IFNAME, name);
-    netlink_put(request, IFLA_ADDRESS, mac, sizeof(mac));
+    netlink_put(request, IFLA_ADDRESS, &mac, sizeof(mac));
     if (mtu)
         put_u32(request, IFLA_MTU, (uint32_t)mtu);
 }
 
-int host_link_add_bridge(const char *name, int mtu)
+int host_link_add_bridge(const char *name, const char *mac, int mtu)
 {
+    struct ether_addr address;
+    if (!mac || !ether_aton_r(mac, &address))
+        address = mac_from(fnv64_text(FNV64_START, name));
     buf_auto struct buf request = BUF_INIT;
     begin_up(&request, NEW, 0);
-    put_identity(&request, name, fnv64_text(FNV64_START, name), mtu);
+    put_identity(&request, name, address, mtu);
     size_t info = netlink_nest(&request, IFLA_LINKINFO);
     put_text(&request, IFLA_INFO_KIND, "bridge");
     netlink_nest_end(&request, info);
@@ -66,13 +75,13 @@ int host_link_add_veth(const char *name, unsigned bridge, int mtu, const char *p
     buf_auto struct buf request = BUF_INIT;
     uint64_t seed = fnv64_text(FNV64_START, name);
     begin_up(&request, NEW, 0);
-    put_identity(&request, name, seed, mtu);
+    put_identity(&request, name, mac_from(seed), mtu);
     put_u32(&request, IFLA_MASTER, bridge);
     size_t info = netlink_nest(&request, IFLA_LINKINFO);
     put_text(&request, IFLA_INFO_KIND, "veth");
     size_t data = netlink_nest(&request, IFLA_INFO_DATA), other = netlink_nest(&request, VETH_INFO_PEER);
     buf_append(&request, &(struct ifinfomsg){0}, sizeof(struct ifinfomsg));
-    put_identity(&request, peer, fnv64_text(seed, peer), mtu);
+    put_identity(&request, peer, mac_from(fnv64_text(seed, peer)), mtu);
     put_u32(&request, IFLA_NET_NS_FD, (uint32_t)peer_namespace);
     netlink_nest_end(&request, other);
     netlink_nest_end(&request, data);

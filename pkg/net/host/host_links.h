@@ -7,9 +7,9 @@
 
 #include "base/ip.h"
 
-/* Both are up when they return. A MAC address follows from the name, so that neighbours' caches stay right
- * when a link is made again. mtu 0 is Ethernet's. */
-int host_link_add_bridge(const char *name, int mtu);
+/* Both are up when they return. Unless mac is a valid one, a MAC address follows from the name, so that
+ * neighbours' caches stay right when a link is made again. mtu 0 is Ethernet's. */
+int host_link_add_bridge(const char *name, const char *mac, int mtu);
 /* The peer is made in the network namespace of this descriptor, and is down. */
 int host_link_add_veth(const char *name, unsigned bridge, int mtu, const char *peer, int peer_namespace);
 int host_link_remove(const char *name);

@@ -82,7 +82,8 @@ unsigned pod_bridge_ensure(const struct pod_bridge *bridge, const struct host_st
     const struct host_link *link = host_link_named(state, bridge->name);
     int mtu = bridge->mtu ?: ETHERMTU;
     if (!link)
-        repairs_note(repairs, host_link_add_bridge(bridge->name, bridge->mtu), "the bridge %s", bridge->name);
+        repairs_note(repairs, host_link_add_bridge(bridge->name, bridge->mac, bridge->mtu), "the bridge %s",
+                     bridge->name);
     else if (!link->up)
         repairs_note(repairs, host_link_set_up(link->index), "the bridge %s", bridge->name);
     else if (link->mtu < mtu)

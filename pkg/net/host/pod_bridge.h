@@ -13,6 +13,7 @@
 struct pod_bridge {
     const char *name;
     struct ip_pair networks; /* the node's pod CIDRs */
+    const char *mac;         /* by which running pods know it; may be NULL */
     int mtu;                 /* of new pods; 0: Ethernet's */
 };
 

@@ -2,11 +2,11 @@
 #include "ingress/plan.h"
 
 #include "base/mem.h"
+#include "base/ports.h"
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "ingress/gateway/addresses.h"
-#include "object/storage.h"
 
 /* Whether some item of a list has this member. */
 static bool has(const json_t *list, const char *member, const char *value)
@@ -92,8 +92,9 @@ bool ingress_is_served(const struct ingress_world *world)
 
 static bool server_needs(const json_t *node, int port)
 {
-    for (const char *at = kube_annotation(node, NETWORK_BALANCER); at && (at = strchr(at, '='));)
-        if (strtol(++at, NULL, 10) == port)
+    json_auto_t *ports = network_node_ports(node);
+    for (size_t i = 0; i < json_array_size(ports); i++)
+        if (json_int_or(0, json_array_get(ports, i), "port") == port)
             return true;
     return json_int_or(0, node, "status", "daemonEndpoints", "kubeletEndpoint", "Port") == port;
 }
@@ -102,7 +103,7 @@ static bool server_needs(const json_t *node, int port)
  * itself does not bind other nodes. */
 bool ingress_port_is_reserved(const struct ingress_world *world, int port)
 {
-    static const int defaults[] = {INGRESS_HTTP_PORT, INGRESS_HTTPS_PORT, 6443, 6444, 10250};
+    static const int defaults[] = {PORT_HTTP, PORT_HTTPS, PORT_API, PORT_PEERS, PORT_KUBELET};
     const char *name;
     const json_t *node;
     for (size_t i = 0; i < sizeof(defaults) / sizeof(*defaults); i++)
@@ -113,7 +114,7 @@ bool ingress_port_is_reserved(const struct ingress_world *world, int port)
         if (!node_is_agent(node) && server_needs(node, port))
             return true;
     }
-    return port >= STORAGE_SHARE_PORT_FIRST && port <= STORAGE_SHARE_PORT_LAST;
+    return ports_always_reserved("tcp", port) != NULL;
 }
 
 /* number 0: any. */

@@ -31,7 +31,8 @@ static void repair_bridge(const struct kernel *k, const struct host_state *host,
     if (!o->bridge || !ip_pair_parse_networks(&bridge.networks, o->pod_cidr))
         return;
     json_auto_t *links = o->pod_links && pod_bridge_may_lack_ports(host) ? o->pod_links(o->arg) : NULL;
-    pod_bridge_repair(&bridge, host, links, repairs);
+    bridge.mac = json_str(links, "bridgeMAC");
+    pod_bridge_repair(&bridge, host, json_at(links, "names"), repairs);
 }
 
 static bool is_tunnel(const struct kernel *k, const char *name)

@@ -68,7 +68,8 @@ char *containerd_socket(const char *data_dir);
  * Takes a moment for each pod that it repairs. Any thread, as the next two. */
 json_t *containerd_repair_ports(const char *data_dir, const char *pod_cidr, const json_t *last,
                                 bool may_have_rules);
-/* The names of the pods' interfaces on the host: an array, the caller's. */
+/* {names: those of the pods' interfaces on the host, bridgeMAC: the address that the pods know}; the
+ * caller's. */
 json_t *containerd_pod_links(const char *data_dir);
 /* The directory with a file for each address that a pod has. The caller's. */
 char *containerd_reservations(const char *data_dir);

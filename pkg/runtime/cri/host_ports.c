@@ -117,17 +117,22 @@ static json_t *running_pods(const char *data_dir)
 json_t *containerd_pod_links(const char *data_dir)
 {
     json_auto_t *notes = running_pods(data_dir);
-    json_t *names = json_array(), *note, *interface;
+    json_t *links = json_pack("{s[]}", "names"), *note, *interface;
     size_t i, k;
     json_array_foreach(notes, i, note)
     {
         json_array_foreach(json_at(note, "result", "interfaces"), k, interface)
         {
-            if (!strncmp(json_str_or_empty(interface, "name"), "veth", 4) && !json_str(interface, "sandbox"))
-                json_array_append(names, json_at(interface, "name"));
+            const char *name = json_str_or_empty(interface, "name");
+            if (json_str(interface, "sandbox"))
+                continue;
+            if (strncmp(name, "veth", 4) != 0)
+                json_object_set(links, "bridgeMAC", json_at(interface, "mac"));
+            else
+                json_array_append_new(json_at(links, "names"), json_string(name));
         }
     }
-    return names;
+    return links;
 }
 
 char *containerd_reservations(const char *data_dir)
