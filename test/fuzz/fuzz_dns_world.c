@@ -18,7 +18,7 @@ static void write_within(ldns_pkt *answer, size_t max)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct cache *cache;
-    ldns_pkt *answer message_auto = message_parse(data, size);
+    ldns_pkt *answer message_auto = message_parse_datagram(data, size);
     if (!answer)
         return 0;
     if (!cache)

@@ -41,6 +41,40 @@ ldns_pkt *message_parse(const void *bytes, size_t len)
     return ldns_wire2pkt(&message, bytes, len) == LDNS_STATUS_OK ? message : NULL;
 }
 
+/* Of the `count` records that begin at *at, how many can be read. Moves *at behind those. */
+static uint16_t count_complete(const uint8_t *bytes, size_t len, size_t *at, ldns_pkt_section section,
+                               uint16_t count)
+{
+    uint16_t complete = 0;
+    ldns_rr *rr;
+    for (size_t next = *at;
+         complete < count && ldns_wire2rr(&rr, bytes, len, &next, section) == LDNS_STATUS_OK; complete++) {
+        ldns_rr_free(rr);
+        *at = next;
+    }
+    return complete;
+}
+
+ldns_pkt *message_parse_datagram(const void *bytes, size_t len)
+{
+    ldns_pkt *whole = message_parse(bytes, len);
+    if (whole || len < MESSAGE_HEADER_SIZE)
+        return whole;
+    buf_auto struct buf copy = BUF_INIT;
+    buf_append(&copy, bytes, len);
+    uint8_t *part = (uint8_t *)copy.data;
+    size_t end = MESSAGE_HEADER_SIZE;
+    uint16_t questions = count_complete(part, len, &end, LDNS_SECTION_QUESTION, LDNS_QDCOUNT(part));
+    uint16_t answers = count_complete(part, len, &end, LDNS_SECTION_ANSWER,
+                                      questions == LDNS_QDCOUNT(part) ? LDNS_ANCOUNT(part) : 0);
+    ldns_write_uint16(part + LDNS_QDCOUNT_OFF, questions);
+    ldns_write_uint16(part + LDNS_ANCOUNT_OFF, answers);
+    ldns_write_uint16(part + LDNS_NSCOUNT_OFF, 0);
+    ldns_write_uint16(part + LDNS_ARCOUNT_OFF, 0);
+    LDNS_TC_SET(part);
+    return message_parse(part, end);
+}
+
 static bool has_one_question(const ldns_pkt *query)
 {
     return ldns_pkt_qdcount(query) == 1 && ldns_rr_list_rr_count(ldns_pkt_question(query)) == 1;

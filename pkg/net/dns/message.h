@@ -23,6 +23,9 @@ static inline void message_auto_free(ldns_pkt **message)
 
 /* The caller's; NULL: the bytes are no message. */
 ldns_pkt *message_parse(const void *bytes, size_t len);
+/* The same for an answer over UDP, which may end anywhere after its header. The result then has the records
+ * that are complete, and says that it is truncated. */
+ldns_pkt *message_parse_datagram(const void *bytes, size_t len);
 
 /* Reads a client's question and begins the reply to it, both the caller's. Where the reply says already why
  * there is no answer, *query is NULL. False: it is no question, and gets no reply. */

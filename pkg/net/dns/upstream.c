@@ -58,7 +58,7 @@ struct asked {
     ldns_pkt *query;
     struct buf bytes; /* with the length in front */
     struct buf answer;
-    ldns_pkt *cut; /* the part of the answer that came in a datagram; NULL: none */
+    ldns_pkt *cut; /* a truncated answer with some records, while TCP is tried; NULL: none */
     struct attempt tries[TRIES_MAX];
     size_t begun; /* of those */
     size_t first_server;
@@ -194,16 +194,17 @@ static void try_expired(struct loop_source *source)
         try_next(t->asked);
 }
 
-/* Whether these bytes are an answer to the question; others may come to the port. */
-static ldns_pkt *read_answer(const struct asked *a, const void *bytes, size_t len)
+/* Takes a message, which may be NULL, and returns it if it answers the question: others may come to the port.
+ * A truncated one may lack the question. */
+static ldns_pkt *match_answer(const struct asked *a, ldns_pkt *answer)
 {
-    ldns_pkt *answer = message_parse(bytes, len);
     if (!answer)
         return NULL;
     const ldns_rr *question = message_question(answer), *own = message_question(a->query);
-    if (ldns_pkt_qr(answer) && ldns_pkt_id(answer) == ldns_pkt_id(a->query) && question &&
-        ldns_rr_get_type(question) == ldns_rr_get_type(own) &&
-        !ldns_dname_compare(ldns_rr_owner(question), ldns_rr_owner(own)))
+    bool fits = question ? ldns_rr_get_type(question) == ldns_rr_get_type(own) &&
+                               !ldns_dname_compare(ldns_rr_owner(question), ldns_rr_owner(own))
+                         : ldns_pkt_tc(answer) && !ldns_pkt_ancount(answer);
+    if (fits && ldns_pkt_qr(answer) && ldns_pkt_id(answer) == ldns_pkt_id(a->query))
         return answer;
     ldns_pkt_free(answer);
     return NULL;
@@ -246,11 +247,13 @@ static void stream_readable(struct loop_source *source)
     size_t len = a->answer.len < LENGTH_SIZE ? SIZE_MAX : (size_t)(b[0] << 8 | b[1]);
     if (len == SIZE_MAX || a->answer.len < LENGTH_SIZE + len)
         return;
-    ldns_pkt *answer = read_answer(a, b + LENGTH_SIZE, len);
-    if (answer)
+    ldns_pkt *answer = match_answer(a, message_parse(b + LENGTH_SIZE, len));
+    if (answer && message_question(answer)) {
         judge(t, answer);
-    else
+    } else {
+        ldns_pkt_free(answer);
         give_up_server(t);
+    }
 }
 
 static void stream_writable(struct loop_source *source)
@@ -276,6 +279,7 @@ static void ask_again_by_stream(struct attempt *t)
         return;
     }
     close_tries(a);
+    buf_clear(&a->answer);
     int64_t now = clock_mono_us(), took_us = now - (a->end_us - TRIES_MAX * TRY_US);
     t->source.ready = stream_writable;
     t->source.due_us = now + TRY_US + (took_us < TRY_US ? took_us : TRY_US); /* longer for a slow one */
@@ -294,9 +298,12 @@ static void datagram_readable(struct loop_source *source)
         give_up_server(t); /* nobody listens there, or there is no way */
         return;
     }
-    ldns_pkt *answer = n > 0 ? read_answer(a, bytes, (size_t)n) : NULL;
+    ldns_pkt *answer = n > 0 ? match_answer(a, message_parse_datagram(bytes, (size_t)n)) : NULL;
     if (answer && ldns_pkt_tc(answer)) {
-        a->cut = answer;
+        if (ldns_pkt_ancount(answer))
+            a->cut = answer;
+        else /* a client would take it for a name without records */
+            ldns_pkt_free(answer);
         ask_again_by_stream(t);
     } else if (answer) {
         judge(t, answer);

@@ -24,6 +24,8 @@
 
 struct world {
     int datagrams, streams;
+    atomic_int chops_at; /* it sends only so many bytes of a long answer over UDP; 0: it truncates properly */
+    atomic_bool flags_chop;
     atomic_int asked; /* questions over UDP */
     pthread_t threads[2];
 };
@@ -63,7 +65,11 @@ static void *serve_datagrams(void *arg)
             return NULL;
         struct buf answer buf_auto = BUF_INIT;
         w->asked++;
-        answer_question(&answer, bytes, (size_t)n, MESSAGE_UDP_PLAIN);
+        answer_question(&answer, bytes, (size_t)n, w->chops_at ? MESSAGE_MAX : MESSAGE_UDP_PLAIN);
+        if (w->chops_at) {
+            answer.len = (size_t)w->chops_at;
+            answer.data[2] |= w->flags_chop ? LDNS_TC_MASK : 0;
+        }
         sendto(w->datagrams, answer.data, answer.len, 0, (struct sockaddr *)&client, size);
     }
 }
@@ -117,7 +123,7 @@ static int bind_datagrams(const char *ip)
 
 static void world_start(struct world *w)
 {
-    w->asked = 0;
+    w->asked = w->chops_at = 0;
     w->datagrams = bind_datagrams(WORLD);
     w->streams = net_listen(WORLD, 53);
     pthread_create(&w->threads[0], NULL, serve_datagrams, w);
@@ -312,6 +318,49 @@ static void test_server_without_streams(void **state)
     free(cut);
     stop(&f);
     world_stop(&world);
+}
+
+/* The caller's: what a client gets over TCP for big.example, if the server chops its datagrams. */
+static char *ask_chopping_server(int chops_at, bool flags_chop, bool has_streams)
+{
+    struct fixture f;
+    struct world world;
+    buf_auto struct buf question = BUF_INIT, answer = BUF_INIT;
+    world_start(&world);
+    world.chops_at = chops_at;
+    world.flags_chop = flags_chop;
+    if (!has_streams)
+        shutdown(world.streams, SHUT_RDWR);
+    start(&f, "nameserver " WORLD "\n");
+    int fd = dial(&f, SOCK_STREAM);
+    dns_question(&question, "big.example.", "A", 0);
+    write_message(fd, &question);
+    assert_true(read_message(fd, &answer));
+    close(fd);
+    stop(&f);
+    world_stop(&world);
+    return dns_answer_text(answer.data, answer.len);
+}
+
+/* Some routers end a long answer in the middle of a record, or after the header, and not all set TC. */
+static void test_chopped_answers(void **state)
+{
+    (void)state;
+    if (!net_isolate())
+        skip();
+    static const struct {
+        int chops_at;
+        bool flags_chop;
+    } routers[] = {{MESSAGE_UDP_PLAIN, true}, {MESSAGE_UDP_PLAIN, false}, {MESSAGE_HEADER_SIZE, true}};
+    for (size_t i = 0; i < sizeof(routers) / sizeof(*routers); i++) {
+        mem_auto char *text = ask_chopping_server(routers[i].chops_at, routers[i].flags_chop, true);
+        assert_memory_equal(text, "NOERROR\n", 8);
+        assert_non_null(strstr(text, "192.0.2.199"));
+    }
+    mem_auto char *part = ask_chopping_server(MESSAGE_UDP_PLAIN, true, false),
+                  *nothing = ask_chopping_server(MESSAGE_HEADER_SIZE, true, false);
+    assert_memory_equal(part, "NOERROR truncated\nbig.example. 60 IN A 192.0.2.0\n", 49);
+    assert_string_equal(nothing, "SERVFAIL\n");
 }
 
 #define CROWD "crowd.default.svc.cluster.local."
@@ -620,6 +669,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_silence_holds_up_nobody),
     cmocka_unit_test(test_stream_of_many),
     cmocka_unit_test(test_server_without_streams),
+    cmocka_unit_test(test_chopped_answers),
     cmocka_unit_test(test_metrics),
     cmocka_unit_test(test_stub_domain_and_rewrite),
     cmocka_unit_test(test_forwarding_loop_ends_and_is_reported),
