@@ -23,7 +23,7 @@ static const char *const always[] = {
     "recv", "recvfrom", "recvmsg", "send", "sendto", "sendmsg",
     "epoll_create1", "epoll_ctl", "epoll_wait", "epoll_pwait", "eventfd2", "poll", "ppoll", "ppoll_time64",
     "brk", "madvise", "mremap", "munmap", "futex", "futex_time64", "getrandom",
-    "clock_gettime", "clock_gettime64", "gettimeofday", "getpid", "gettid",
+    "clock_gettime", "clock_gettime64", "gettimeofday", "getpid", "gettid", "timer_settime", "timer_settime64",
     "rt_sigaction", "rt_sigprocmask", "rt_sigreturn", "sigreturn", "sigaltstack",
 };
 /* clang-format on */

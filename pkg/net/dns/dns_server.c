@@ -6,6 +6,7 @@
 #include "base/rand.h"
 #include "codec/json.h"
 #include "dns/dns_internal.h"
+#include "dns/hang_timer.h"
 #include "dns/metrics.h"
 #include "pattern/pattern.h"
 #include "sandbox/sandbox.h"
@@ -146,8 +147,8 @@ static json_t *read_settings(int fd)
     return json_parse(buf_str(&line), line.len, NULL);
 }
 
-/* The directory stays open, for its lock. */
-static void confine(const json_t *settings)
+/* The directory stays open, for its lock. Returns whether the timer has been started. */
+static bool confine(const json_t *settings, struct hang_timer *timer)
 {
     int dir = open(json_str_or_empty(settings, "dataDir"), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     struct err err;
@@ -157,15 +158,20 @@ static void confine(const json_t *settings)
     resolver_configure(json_str_or_empty(settings, "domain"), NULL);
     if (dir < 0 || fcntl(dir, F_SETLK, &(struct flock){.l_type = F_RDLCK}) || chdir("/"))
         log_warn("dns", "cannot lock the data directory: %s", strerror(errno));
+    bool has_timer = !hang_timer_start(timer, &err);
+    if (!has_timer)
+        log_warn("dns", "the DNS server will not be replaced if it hangs: %s", err.message);
     /* What these load and open at their first call is out of reach afterwards. */
     ldns_get_random();
     pattern_free(pattern_compile("", 0, &err));
     rand_below(2);
     if (sandbox_enter(&err))
         log_warn("dns", "the DNS server is not fully confined: %s", err.message);
+    return has_timer;
 }
 
-static void serve(struct dns_server *dns)
+/* timer may be NULL. */
+static void serve(struct dns_server *dns, struct hang_timer *timer)
 {
     struct loop_source *source;
     dns->failed_names = json_object();
@@ -176,7 +182,11 @@ static void serve(struct dns_server *dns)
     dns->upstream = upstream_new(&dns->loop, read_servers, dns);
     dns->forwarders = forwarders_new(&dns->loop);
     loop_add(&dns->loop, &dns->messages, dns->node.fd, EPOLLIN);
+    if (timer)
+        loop_add(&dns->loop, &timer->source, -1, 0);
     loop_run(&dns->loop);
+    if (timer)
+        loop_remove(&dns->loop, &timer->source);
     forwarders_free(dns->forwarders); /* their clients get an answer */
     upstream_free(dns->upstream);
     if (!dns->serves)
@@ -205,10 +215,10 @@ void dns_server_run(int fd, bool own_process)
         .datagrams = {.ready = dns_datagram_ready, .due_us = LOOP_NEVER, .fd = sockets[0]},
         .streams = {.ready = dns_stream_ready, .due_us = LOOP_NEVER, .fd = sockets[1]}};
     struct err err;
-    if (settings && own_process)
-        confine(settings);
+    struct hang_timer timer;
+    bool has_timer = settings && own_process && confine(settings, &timer);
     if (settings && !loop_open(&dns.loop, &err))
-        serve(&dns);
+        serve(&dns, has_timer ? &timer : NULL);
     else
         for (size_t i = 0; i < CHANNEL_SOCKETS && sockets[i] >= 0; i++)
             close(sockets[i]);
