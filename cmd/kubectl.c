@@ -4,8 +4,11 @@
 #include "progress.h"
 #include "settings.h"
 
+#include "base/file.h"
 #include "base/mem.h"
+#include "base/no_proxy.h"
 #include "base/subprocess.h"
+#include "client/kubeconfig.h"
 #include "https/https.h"
 
 #include <errno.h>
@@ -43,12 +46,30 @@ static char *find_kubectl(void)
     return program;
 }
 
+/* With bind-address, the kubeconfig does not name the loopback, which alone kubectl reaches without a proxy.
+ */
+static void bypass_proxy(const char *path)
+{
+    buf_auto struct buf text = BUF_INIT;
+    struct kubeconfig config = {0};
+    struct err err;
+    if (!file_read(&text, path, NULL) &&
+        !kubeconfig_read(&config, &(struct kubeconfig_source){path, buf_str(&text), text.len}, 1, &err)) {
+        mem_auto char *host = https_url_host(config.server),
+                      *bare = host ? mem_strndup(host + (*host == '['), strcspn(host + (*host == '['), "]"))
+                                   : NULL;
+        no_proxy_set(bare);
+    }
+    kubeconfig_free(&config);
+}
+
 /* False, with errno: it cannot be read. */
 static bool use_own_kubeconfig(void)
 {
     static char path[PATH_MAX];
     if (!*path)
         snprintf(path, sizeof(path), "%s/kubeconfig", settings_data_dir());
+    bypass_proxy(path);
     return access(path, R_OK) == 0 && setenv("KUBECONFIG", path, 1) == 0;
 }
 
@@ -60,7 +81,8 @@ int cmd_kubectl(int argc, char **argv)
         return 1;
     if (!*(getenv("KUBECONFIG") ?: "") && !use_own_kubeconfig() && isatty(STDERR_FILENO))
         output_error("cannot use the node's kubeconfig: %s", strerror(errno));
-    execv(program, argv);
+    mem_auto char **env = no_proxy_environment(environ);
+    execve(program, argv, env);
     output_error("cannot start %s: %s", program, strerror(errno));
     return 1;
 }
@@ -86,8 +108,10 @@ static int run(struct demo *d, bool shown, const char *const *words)
     fflush(stdout);
     buf_clear(&d->output);
     progress_show("Running kubectl%s", buf_str(&line));
-    int rc = subprocess_run(&(struct subprocess_call){.argv = argv, .timeout_us = STEP_TIMEOUT_US},
-                            &d->output, &d->err);
+    mem_auto char **env = no_proxy_environment(environ);
+    const struct subprocess_call call = {
+        .argv = argv, .env = (const char *const *)env, .timeout_us = STEP_TIMEOUT_US};
+    int rc = subprocess_run(&call, &d->output, &d->err);
     progress_end();
     if (shown)
         puts(buf_str(&d->output));

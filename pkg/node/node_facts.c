@@ -4,7 +4,6 @@
 #include "base/hex.h"
 #include "base/mem.h"
 #include "codec/json.h"
-#include "dns/resolver.h"
 #include "volume/volume.h"
 
 #include <stdio.h>
@@ -54,5 +53,5 @@ void node_take_facts(struct node *node, const json_t *facts)
     o->peer_port = (int)json_int_or(0, facts, "peerPort");
     o->kubelet_port = (int)json_int_or(0, facts, "kubeletPort");
     volume_tokens_set_generation((uint32_t)json_int_or(0, facts, "keyGeneration"));
-    resolver_configure(node->record.cluster_domain, o->resolv_conf);
+    node_apply_settings(node);
 }

@@ -202,6 +202,9 @@ void node_send_packet(void *arg, const char *to, const void *bytes, size_t len);
 
 /* node_settings.c; once the node knows its cluster. */
 int node_resolve_settings(struct node *node, struct err *err);
+/* Its last step, which each process of the node needs: sets the cluster domain, the resolver's file, and the
+ * hosts that bypass an HTTP proxy. */
+void node_apply_settings(const struct node *node);
 
 /* node_shutdown.c. The first is a step of node_processes.h, and calls the second, with the node, when the
  * pods with claims have exited. */

@@ -2,11 +2,33 @@
  */
 #include "node/node_internal.h"
 
+#include "base/buf.h"
 #include "base/log.h"
+#include "base/no_proxy.h"
 #include "dns/resolver.h"
 
 #include <stdio.h>
 #include <string.h>
+
+/* k3s adds the two networks and the two domains too. */
+static void exempt_from_proxy(const struct node *node)
+{
+    const struct node_options *o = &node->options;
+    const char *const own[] = {node->cluster_cidr, node->service_cidr, node->ips,
+                               node->address,      o->bind_address,    o->vips};
+    buf_auto struct buf hosts = BUF_INIT;
+    buf_printf(&hosts, "localhost,127.0.0.0/8,::1,.svc,.%s", resolver_cluster_domain());
+    for (size_t i = 0; i < sizeof(own) / sizeof(*own); i++)
+        if (own[i] && *own[i] && !ip_is_any(own[i]))
+            buf_printf(&hosts, ",%s", own[i]);
+    no_proxy_set(buf_str(&hosts));
+}
+
+void node_apply_settings(const struct node *node)
+{
+    resolver_configure(node->record.cluster_domain, node->options.resolv_conf);
+    exempt_from_proxy(node);
+}
 
 int node_resolve_settings(struct node *node, struct err *err)
 {
@@ -25,6 +47,6 @@ int node_resolve_settings(struct node *node, struct err *err)
                      ports);
         snprintf(record->node_port_range, sizeof(record->node_port_range), "%s", ports);
     }
-    resolver_configure(record->cluster_domain, node->options.resolv_conf);
+    node_apply_settings(node);
     return 0;
 }

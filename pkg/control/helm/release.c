@@ -3,6 +3,7 @@
 
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/no_proxy.h"
 #include "base/subprocess.h"
 #include "base/tree_remove.h"
 #include "client/kube.h"
@@ -25,8 +26,8 @@ struct release {
 /* Of ours it gets only what the way to a repository takes. */
 static json_t *environment(const struct release *r)
 {
-    static const char *const passed[] = {"HTTP_PROXY",  "HTTPS_PROXY", "NO_PROXY",     "http_proxy",
-                                         "https_proxy", "no_proxy",    "SSL_CERT_DIR", "SSL_CERT_FILE"};
+    static const char *const passed[] = {"HTTP_PROXY",  "HTTPS_PROXY",  "http_proxy",
+                                         "https_proxy", "SSL_CERT_DIR", "SSL_CERT_FILE"};
     const json_t *chart = r->in->chart;
     json_t *all =
         json_pack("[s+ s+ s s s s+ s+]", "HOME=", r->dir, "TMPDIR=", r->dir, "KUBECONFIG=kubeconfig",
@@ -52,9 +53,13 @@ static int run(const struct release *r, json_t *arguments, struct buf *out)
 {
     json_auto_t *words = arguments, *variables = environment(r);
     json_array_insert_new(words, 0, json_string_nocheck(r->program));
-    mem_auto const char **argv = vector(words), **env = vector(variables);
-    const struct subprocess_call call = {
-        .argv = argv, .env = env, .dir = r->dir, .timeout_us = r->timeout_us, .cancel_fd = r->cancel_fd};
+    mem_auto const char **argv = vector(words), **own = vector(variables);
+    mem_auto char **env = no_proxy_environment((char *const *)(uintptr_t)own);
+    const struct subprocess_call call = {.argv = argv,
+                                         .env = (const char *const *)env,
+                                         .dir = r->dir,
+                                         .timeout_us = r->timeout_us,
+                                         .cancel_fd = r->cancel_fd};
     return subprocess_run(&call, out, r->err);
 }
 

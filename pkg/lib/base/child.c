@@ -1,6 +1,8 @@
 /* See child.h. */
 #include "base/child.h"
 
+#include "base/mem.h"
+#include "base/no_proxy.h"
 #include "base/oom_score.h"
 
 #include <fcntl.h>
@@ -50,8 +52,8 @@ int child_start(pid_t *out, const char *const argv[], int output, int errors, st
     posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
     posix_spawn_file_actions_adddup2(&actions, errors, STDERR_FILENO);
     posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-    int rc =
-        posix_spawn(out, "/proc/self/exe", &actions, &attributes, (char *const *)(uintptr_t)argv, environ);
+    mem_auto char **env = no_proxy_environment(environ);
+    int rc = posix_spawn(out, "/proc/self/exe", &actions, &attributes, (char *const *)(uintptr_t)argv, env);
     posix_spawn_file_actions_destroy(&actions);
     posix_spawnattr_destroy(&attributes);
     if (rc)

@@ -2,6 +2,7 @@
 #include "https/https_internal.h"
 
 #include "base/mem.h"
+#include "base/no_proxy.h"
 #include "base/portable.h"
 #include "base/url.h"
 #include "katena_version.h"
@@ -170,10 +171,10 @@ static void set_client(CURL *curl, const struct https_client *client)
     curl_easy_setopt(curl, CURLOPT_TCP_KEEPALIVE, 1L);
     curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, client->plain_too ? "http,https" : "https");
-    if (client->proxy || !client->by_proxy) {
-        curl_easy_setopt(curl, CURLOPT_PROXY, client->proxy ?: "");
-        curl_easy_setopt(curl, CURLOPT_NOPROXY, "");
-    }
+    bool by_environment = client->by_proxy && !client->proxy;
+    mem_auto char *no_proxy = by_environment ? no_proxy_value("no_proxy") : mem_strdup("");
+    curl_easy_setopt(curl, CURLOPT_PROXY, by_environment ? NULL : client->proxy ?: "");
+    curl_easy_setopt(curl, CURLOPT_NOPROXY, no_proxy);
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYPEER, by_library ? 1L : 0L);
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, client->trust == HTTPS_TRUST_NAME ? 2L : 0L);
     if (client->ca.path || !by_library) {

@@ -32,7 +32,7 @@ struct https_options {
     struct https_pem ca; /* none: those of the host */
     struct https_pem cert, key;
     bool plain_too;    /* a URL may begin with http:// */
-    bool by_proxy;     /* that the environment names */
+    bool by_proxy;     /* that the environment names, except for the hosts of base/no_proxy.h */
     const char *proxy; /* the URL of one that is used in any case; NULL: none */
 };
 

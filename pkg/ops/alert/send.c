@@ -2,6 +2,7 @@
 #include "alert/send.h"
 
 #include "base/mem.h"
+#include "base/no_proxy.h"
 #include "base/portable.h"
 #include "codec/base64.h"
 #include "codec/json.h"
@@ -182,6 +183,8 @@ static void set_transfer_options(CURL *curl, struct mailing *m)
     curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, is_given_up);
     curl_easy_setopt(curl, CURLOPT_XFERINFODATA, m);
+    mem_auto char *no_proxy = no_proxy_value("no_proxy");
+    curl_easy_setopt(curl, CURLOPT_NOPROXY, no_proxy);
     curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, MAIL_CONNECT_TIMEOUT_S);
     curl_easy_setopt(curl, CURLOPT_SERVER_RESPONSE_TIMEOUT, MAIL_REPLY_TIMEOUT_S);
     curl_easy_setopt(curl, CURLOPT_TIMEOUT, MAIL_TIMEOUT_S);

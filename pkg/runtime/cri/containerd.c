@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/no_proxy.h"
 #include "base/thread.h"
 #include "cri/pause_image.h"
 #include "cri/registry_hosts.h"
@@ -87,10 +88,10 @@ static char **child_environment(void)
     size_t count = 0;
     while (environ[count])
         count++;
-    char **env = mem_calloc(count + 2, sizeof(*env));
+    mem_auto char **env = mem_calloc(count + 2, sizeof(*env));
     memcpy(env, environ, count * sizeof(*env));
     env[count] = getenv("GOGC") ? NULL : smaller_heap;
-    return env;
+    return no_proxy_environment(env);
 }
 
 /* The part of the start that runs in the child: nothing but system calls. */

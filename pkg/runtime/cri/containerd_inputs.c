@@ -7,6 +7,7 @@
 
 #include "base/fingerprint.h"
 #include "base/mem.h"
+#include "base/no_proxy.h"
 #include "base/subprocess.h"
 
 #include <dirent.h>
@@ -59,8 +60,12 @@ static void fingerprint_inputs(char out[FINGERPRINT_MAX], const struct container
     mem_auto char *binary = subprocess_find("containerd"), *config = containerd__read_file(paths->config);
     buf_puts(&inputs, config ?: "");
     add_file(&inputs, binary ?: "");
-    for (size_t i = 0; i < sizeof(variables) / sizeof(*variables); i++)
-        buf_printf(&inputs, "%s=%s\n", variables[i], getenv(variables[i]) ?: "");
+    for (size_t i = 0; i < sizeof(variables) / sizeof(*variables); i++) {
+        const char *name = variables[i];
+        mem_auto char *value =
+            !strcasecmp(name, "NO_PROXY") ? no_proxy_value(name) : mem_strdup(getenv(name));
+        buf_printf(&inputs, "%s=%s\n", name, value ?: "");
+    }
     add_places(&inputs, "SSL_CERT_FILE", CA_FILES, add_file);
     add_places(&inputs, "SSL_CERT_DIR", CA_DIRS, add_directory);
     fingerprint(out, inputs.data, inputs.len);
