@@ -2,13 +2,15 @@
  * Container garbage collection. Removes all but the last two instances of a container, and replaced sandboxes
  * that are empty, because containerd reads all of them whenever it starts. It is postponed while pods are
  * starting, as all do after a boot. It uses only the runtime's lists, so it also removes what a previous
- * kubelet left.
+ * kubelet left. It also frees leaked pod IPs.
  */
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
+#include "cri/host_local.h"
 #include "kubelet/kubelet_internal.h"
+#include "kubelet/leaked_addresses.h"
 #include "kubelet/pod_origin.h"
 
 #include <stddef.h>
@@ -112,6 +114,9 @@ int64_t kubelet_sweep(struct task *task)
     struct kubelet *k = (struct kubelet *)((char *)task - offsetof(struct kubelet, sweep_task));
     if (k->starting > 0)
         return clock_mono_us() + PAUSE_US;
+    json_auto_t *reservations = k->own_containerd ? host_local_reservations(k->data_dir) : NULL;
+    if (k->starting > 0) /* again, for the order that leaked_addresses.h requires */
+        return clock_mono_us() + PAUSE_US;
     Cri__ListPodSandboxResponse *sandboxes = NULL;
     Cri__ListContainersResponse *containers = NULL;
     json_auto_t *used = json_object();
@@ -120,6 +125,7 @@ int64_t kubelet_sweep(struct task *task)
     if (done) {
         done = sweep_containers(k, containers, used);
         done = sweep_sandboxes(k, sandboxes, used) && done;
+        done = leaked_addresses_free(k, reservations, sandboxes) && done;
     }
     cri_free(sandboxes);
     cri_free(containers);

@@ -501,6 +501,7 @@ int kubelet_start(struct kubelet **out, const struct kubelet_options *options, s
     kubelet_watch_node(k);
     client_on_members(k->client, fence_view_changed, k->fence);
     pool_schedule(k->pool, &k->rotate_task, 0);
+    kubelet_sweep_later(k);
     deadline_set(k->disk_deadline, clock_mono_us() + DISK_CHECK_LIMIT_US);
     pool_schedule(k->pool, &k->disk_task, 0);
     k->started = true;

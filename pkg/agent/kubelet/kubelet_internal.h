@@ -133,7 +133,7 @@ void kubelet_watch_node(struct kubelet *k);
 json_t *kubelet_node_images(struct kubelet *k, struct err *err);
 
 /* container_gc.c: removes in a while what newer sandboxes and runs of containers have left behind in the
- * runtime */
+ * runtime, and frees leaked pod IPs */
 void kubelet_sweep_later(struct kubelet *k);
 int64_t kubelet_sweep(struct task *task);
 

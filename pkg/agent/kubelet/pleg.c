@@ -200,6 +200,7 @@ static void note_reconnection(struct pleg *pleg)
     pleg->was_disconnected = false;
     if (pleg->k->own_containerd)
         lost_containers_kill_all(pleg->k->data_dir);
+    kubelet_sweep_later(pleg->k);
     image_watch_recheck(pleg->k->image_watch);
 }
 

@@ -248,6 +248,7 @@ int pod_remove_all(struct kubelet_pod *pod, const json_t *object, bool keeps_rec
     }
     pod_cgroup_remove(pod->uid);
     remove_logs(pod);
+    kubelet_sweep_later(pod->kubelet); /* for an address that the plugin could not free */
     if (keeps_record)
         pod_make_dirs(pod, &err);
     return 0;

@@ -306,6 +306,7 @@ static int create_sandbox(struct kubelet_pod *pod, const json_t *object)
         event_record(k->events, object, EVENT_WARNING, "FailedCreatePodSandBox",
                      "Failed to create pod sandbox: %s", err.message);
         k->network_ready = false;
+        kubelet_sweep_later(k); /* leaked addresses may have used up the range */
         pod->sandbox_retry_us = retry_time_us(++pod->sandbox_failures, RETRY_MIN_US * 5, RETRY_MIN_US * 300);
         return rc;
     }
