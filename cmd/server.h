@@ -77,4 +77,10 @@ int server_take_backup(struct backup_options *out, const json_t *settings, struc
 /* --cluster-reset: returns the exit status. */
 int server_cluster_reset(const char *data_dir);
 
+/* server_log.c. Under OpenRC, rotates the node's log if it is too large: once, or regularly on a thread of
+ * its own. Elsewhere they do nothing, and the worker is NULL. */
+void server_log_limit(void);
+struct worker *server_log_start(void);
+void server_log_stop(struct worker *worker);
+
 #endif

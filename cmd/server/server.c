@@ -155,11 +155,13 @@ static struct server_result run_node(struct server_arguments *arguments)
     struct ending end;
     block_signals(&signals);
     watchdog_start(WATCHDOG_INTERVAL_US);
+    struct worker *log_limit = server_log_start();
     quarantine_open(arguments->node.data_dir);
     do
         result.status = run_once(arguments, &signals, &end, &result.ran);
     while (end.outcome == NODE_AGAIN);
     quarantine_close();
+    server_log_stop(log_limit);
     watchdog_stop();
     result.replace = end.next;
     return result;
@@ -199,6 +201,7 @@ int cmd_server(int argc, char **argv)
 {
     mem_tune();
     child_program();
+    server_log_limit();
     server_arguments_auto struct server_arguments arguments;
     int status = server_arguments_parse(&arguments, argc, argv);
     if (status >= 0)

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/log_file.h"
 #include "base/mem.h"
 #include "base/no_proxy.h"
 #include "base/thread.h"
@@ -117,6 +118,7 @@ static void child_exec(const struct containerd__paths *paths, char *const *env, 
 
 int containerd__spawn(const struct containerd__paths *paths, pid_t *pid, struct err *err)
 {
+    log_file_limit(paths->log, CONTAINERD__LOG_BYTES); /* no kubelet does that while it fails to start */
     int log_fd = open(paths->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
     int null_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
     if (log_fd < 0 || null_fd < 0) {

@@ -74,6 +74,9 @@ json_t *containerd_pod_links(const char *data_dir);
 /* The directory with a file for each address that a pod has. The caller's. */
 char *containerd_reservations(const char *data_dir);
 
+/* Rotates the logs of containerd and runc that are too large. To be called regularly; on any thread. */
+void containerd_limit_logs(const char *data_dir);
+
 /* Ends the supervision and frees c; containerd, the shims and the containers go on. NULL is fine. */
 void containerd_release(struct containerd *c);
 

@@ -9,6 +9,9 @@
 #include <sys/types.h>
 
 #define CONTAINERD__RESULTS "/var/lib/cni" /* where libcni notes what they did; no setting moves it */
+#define CONTAINERD__TASKS \
+    "io.containerd.runtime.v2.task/k8s.io" /* in the state: a bundle for each container */
+#define CONTAINERD__LOG_BYTES (4 << 20)
 
 struct containerd__paths {
     char *dir;     /* <data-dir>/containerd */

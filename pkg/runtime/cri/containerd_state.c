@@ -42,7 +42,7 @@ void containerd__prepare_state(const struct containerd__paths *paths)
 void containerd__forget_other_shims(const struct containerd__paths *paths)
 {
     mem_auto char *own = subprocess_find(SHIM);
-    mem_auto char *tasks = mem_printf("%s/io.containerd.runtime.v2.task/k8s.io", paths->state);
+    mem_auto char *tasks = mem_printf("%s/" CONTAINERD__TASKS, paths->state);
     DIR *dir = own ? opendir(tasks) : NULL;
     if (!dir)
         return;

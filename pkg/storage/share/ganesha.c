@@ -4,6 +4,7 @@
 #include "base/file.h"
 #include "base/ip.h"
 #include "base/listener.h"
+#include "base/log_file.h"
 #include "base/mem.h"
 #include "base/mounts.h"
 #include "base/subprocess.h"
@@ -22,7 +23,6 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/mount.h>
-#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -181,10 +181,8 @@ int ganesha_serve(const char *data_dir, const char *volume, const json_t *export
     instance_auto struct instance g = instance_of(data_dir, volume);
     mem_auto char *config = configuration(&g, export);
     struct launch launch = {&g, data_dir, volume, json_str_or_empty(export, "path"), .err = err};
-    struct stat st;
     pthread_t thread;
-    if (stat(g.log, &st) == 0 && st.st_size > LOG_MAX && truncate(g.log, 0) != 0)
-        return err_set_errno(err, "truncate %s", g.log);
+    log_file_limit(g.log, LOG_MAX);
     if (is_serving(&g, config, launch.path))
         return 0;
     if (!ip_parse(&(struct ip){0}, json_str_or_empty(export, "address")) || strpbrk(g.dir, "\"\\"))

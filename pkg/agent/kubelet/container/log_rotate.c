@@ -1,10 +1,12 @@
 /*
  * Container log rotation: a log over its size limit gets a timestamp appended to its name, and the runtime
- * opens a new one. The newest logs of each container instance are kept.
+ * opens a new one. The newest logs of each container instance are kept. The runtime's own logs are limited at
+ * the same interval.
  */
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "cri/containerd.h"
 #include "kubelet/kubelet_internal.h"
 #include "volume/volume.h"
 #include "kubelet/host_logs.h"
@@ -144,5 +146,7 @@ int64_t kubelet_rotate_logs(struct task *task)
         free(logs[i].id);
     }
     free(logs);
+    if (k->own_containerd)
+        containerd_limit_logs(k->data_dir);
     return clock_mono_us() + CHECK_US;
 }
