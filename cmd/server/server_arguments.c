@@ -54,6 +54,12 @@ static void parse_values(struct parsing *p, const struct server_option *option, 
     }
 }
 
+/* A file may spell out a default, such as `cluster-reset: false`. */
+static bool is_flag_off(const struct parsing *p, const struct server_option *option)
+{
+    return option->shape == SHAPE_FLAG && !settings_is_on(p->arguments->settings, option->name);
+}
+
 static void parse_option(struct parsing *p, const char *name, const json_t *values)
 {
     const struct server_option *option = server_option_find(name);
@@ -64,7 +70,7 @@ static void parse_option(struct parsing *p, const char *name, const json_t *valu
         server_judge_unknown(p->arguments, name, first, p->mistakes);
     else if (has_flags)
         p->unreadable += p->runs_node ? component_flags_parse(p->arguments, name, p->mistakes) : 0;
-    else if (!on_command_line && option->traits & OPTION_COMMAND_LINE)
+    else if (!on_command_line && option->traits & OPTION_COMMAND_LINE && !is_flag_off(p, option))
         settings_refuse(p->mistakes, first, name, "can be set only on the command line");
     else if (!on_command_line && json_array_size(values) > 1 &&
              (option->shape == SHAPE_WORD || option->shape == SHAPE_FLAG || option->shape == SHAPE_PATH))

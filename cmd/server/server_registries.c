@@ -6,7 +6,9 @@
 #include "base/mem.h"
 #include "cri/registries.h"
 
+#include <errno.h>
 #include <libgen.h>
+#include <string.h>
 #include <unistd.h>
 
 #define K3S_FILE "/etc/rancher/k3s/" REGISTRIES_FILE
@@ -19,10 +21,18 @@ static char *usual_path(const json_t *settings)
     return mem_printf("%s/" REGISTRIES_FILE, dirname(config));
 }
 
+/* NULL: there is none. A default need not exist, even if it is spelled out. Any other name may be a typo. */
+static const char *choose_file(const char *named, const char *usual)
+{
+    const char *path = named ?: usual;
+    bool is_default = !strcmp(path, usual) || !strcmp(path, K3S_FILE);
+    return is_default && access(path, F_OK) != 0 && (!named || errno == ENOENT) ? NULL : path;
+}
+
 void server_take_registries(struct server_arguments *a, json_t *mistakes)
 {
     mem_auto char *usual = usual_path(a->settings);
-    const char *path = a->registries_file ?: access(usual, F_OK) == 0 ? usual : NULL;
+    const char *path = choose_file(a->registries_file, usual);
     if (a->node.control_plane_only)
         return;
     if (path && a->node.container_runtime_endpoint)

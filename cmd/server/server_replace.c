@@ -93,7 +93,7 @@ void server_launch(const json_t *settings, int argc, char **argv)
     bool starts = !strcmp(argv[0], "server") || !strcmp(argv[0], "agent"),
          asked = !strcmp(argv[0], "takes-port");
     bool launched = strcmp(child_installed(), child_program()) != 0;
-    bool once = settings_last(settings, "cleanup") || settings_last(settings, "cluster-reset");
+    bool once = settings_is_on(settings, "cleanup") || settings_is_on(settings, "cluster-reset");
     unsetenv(CHILD_INSTALLED);
     if (launched || (!starts && !asked) || settings_last(settings, "help"))
         return;
