@@ -6,7 +6,7 @@
 #ifndef KATENA_BASE_NO_PROXY_H
 #define KATENA_BASE_NO_PROXY_H
 
-/* Sets the hosts that are added: names, addresses and CIDRs, separated by commas. */
+/* Sets the hosts that are added: names, addresses and CIDRs, separated by commas. NULL: none. */
 void no_proxy_set(const char *hosts);
 
 /* What the variable "NO_PROXY" or "no_proxy" should be, for the caller to free. It is unchanged, or NULL if

@@ -1,4 +1,4 @@
-/* base: errors, buffers, hexadecimal, times. */
+/* base: errors, buffers, hexadecimal, times, proxy variables. */
 #include "unit.h"
 
 #include "base/buf.h"
@@ -6,6 +6,7 @@
 #include "base/hex.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/no_proxy.h"
 #include "base/rand.h"
 #include "base/timefmt.h"
 
@@ -255,6 +256,36 @@ static void timefmt_duration_takes_units(void **state)
         assert_false(timefmt_duration(bad[i], &us));
 }
 
+/* The entries are separated by spaces. */
+static void expect_environment(const char *wanted)
+{
+    mem_auto char **env = no_proxy_environment(environ);
+    buf_auto struct buf all = BUF_INIT;
+    for (char **entry = env; *entry; entry++)
+        if (strcasestr(*entry, "_proxy="))
+            buf_printf(&all, "%s%s", all.len ? " " : "", *entry);
+    assert_string_equal(buf_str(&all), wanted);
+}
+
+static void no_proxy_extends_both_spellings_if_there_is_a_proxy(void **state)
+{
+    (void)state;
+    char **before = environ, *none[] = {NULL};
+    environ = none;
+    no_proxy_set("10.43.0.0/16");
+    setenv("NO_PROXY", "a", 1);
+    expect_environment("NO_PROXY=a");
+    setenv("https_proxy", "p", 1);
+    expect_environment("https_proxy=p NO_PROXY=a,10.43.0.0/16 no_proxy=a,10.43.0.0/16");
+    setenv("no_proxy", "*", 1);
+    expect_environment("https_proxy=p NO_PROXY=a,10.43.0.0/16 no_proxy=*");
+    unsetenv("no_proxy");
+    setenv("NO_PROXY", "", 1);
+    expect_environment("https_proxy=p NO_PROXY=10.43.0.0/16 no_proxy=10.43.0.0/16");
+    no_proxy_set(NULL);
+    environ = before;
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(err_set_returns_its_code_and_formats),
     cmocka_unit_test(err_wrap_puts_its_text_in_front),
@@ -269,6 +300,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(timefmt_age_reads_like_kubectl),
     cmocka_unit_test(timefmt_duration_takes_units),
     cmocka_unit_test(uuid_has_version_and_variant),
+    cmocka_unit_test(no_proxy_extends_both_spellings_if_there_is_a_proxy),
     cmocka_unit_test(uuids_do_not_repeat),
     cmocka_unit_test(uuids_differ_after_a_fork),
 };
