@@ -1,4 +1,7 @@
-/* See paths.h. A message in the tunnel has two bytes: MARK, and an enum path_message. */
+/*
+ * See paths.h. Each IP family has a struct paths of its own. A message in the tunnel has two bytes: MARK for
+ * the first family or MARK + 1 for the second, and an enum path_message.
+ */
 #include "proxy/paths.h"
 
 #include "base/clock.h"
@@ -38,6 +41,8 @@ struct paths {
     const struct proxy_options *options;
     void (*changed)(void *arg);
     void *arg;
+    uint8_t mark;
+    struct paths *second; /* that of the second family; NULL: there is none, or this is it */
     struct path_sockets sockets;
     const char *device; /* these two are set before the thread starts */
     size_t mtu;
@@ -126,7 +131,7 @@ static int64_t pass(void *arg)
     const char *name;
     const json_t *message;
     json_object_foreach(for_tunnel, name, message) p->options->send_packet(
-        p->options->arg, name, (uint8_t[]){MARK, (uint8_t)json_integer_value(message)}, 2);
+        p->options->arg, name, (uint8_t[]){p->mark, (uint8_t)json_integer_value(message)}, 2);
     if (!json_equal(before, after))
         p->changed(p->arg);
     return wait_us;
@@ -144,7 +149,9 @@ static struct neighbour *find(const struct paths *p, const char *name)
 
 bool paths_receive(struct paths *p, const char *node, const uint8_t *bytes, size_t len)
 {
-    if (!p || len != 2 || bytes[0] != MARK)
+    if (p && len == 2 && bytes[0] != p->mark)
+        p = p->second;
+    if (!p || len != 2 || bytes[0] != p->mark)
         return false;
     pthread_mutex_lock(&p->lock);
     struct neighbour *n = find(p, node);
@@ -191,11 +198,9 @@ static void start(struct paths *p, const char *device, size_t mtu)
     p->runs = true;
 }
 
-json_t *paths_follow(struct paths *p, const struct proxy_model *m, json_t *probed, const char *device,
-                     size_t mtu)
+static json_t *follow_family(struct paths *p, const struct proxy_model *m, json_t *probed, const char *device,
+                             size_t mtu)
 {
-    if (!p)
-        return json_object();
     struct neighbour *all = mem_calloc(json_object_size(probed) + 1, sizeof(*all)), *n = all;
     const char *name;
     const json_t *is_trusted;
@@ -219,28 +224,50 @@ json_t *paths_follow(struct paths *p, const struct proxy_model *m, json_t *probe
     return tunnelled;
 }
 
-struct paths *paths_new(const struct proxy_options *options, void (*changed)(void *arg), void *arg)
+/* WireGuard carries both families in the same way, so one probe is enough for it. */
+json_t *paths_follow(struct paths *p, const struct proxy_model *m, json_t *probed, const char *device,
+                     size_t mtu)
 {
-    struct ip_pair pods;
-    if (!options->probes_routes || !ip_pair_parse_networks(&pods, options->pod_cidr))
-        return NULL;
+    json_t *tunnelled = p ? follow_family(p, m, probed, device, mtu) : json_object();
+    if (p && p->second && !device)
+        json_object_update_new(tunnelled, follow_family(p->second, m, probed, NULL, mtu));
+    return tunnelled;
+}
+
+static struct paths *new_family(const struct proxy_options *options, void (*changed)(void *arg), void *arg,
+                                const struct ip *pods, uint8_t mark)
+{
     struct paths *p = mem_alloc(sizeof(*p));
-    *p = (struct paths){options, changed, arg, .sockets = {pods.items[0], -1, -1, 0}};
+    *p = (struct paths){options, changed, arg, mark, .sockets = {*pods, -1, -1, 0}};
     pthread_mutex_init(&p->lock, NULL);
     worker_init(&p->worker, pass, p);
     return p;
 }
 
+struct paths *paths_new(const struct proxy_options *options, void (*changed)(void *arg), void *arg)
+{
+    struct ip_pair pods, own;
+    if (!options->probes_routes || !ip_pair_parse_networks(&pods, options->pod_cidr))
+        return NULL;
+    struct paths *p = new_family(options, changed, arg, &pods.items[0], MARK);
+    ip_pair_parse(&own, options->node_ips);
+    if (pods.count > 1 && ip_pair_find(&own, pods.items[1].family))
+        p->second = new_family(options, changed, arg, &pods.items[1], MARK + 1);
+    return p;
+}
+
 void paths_stop(struct paths *p)
 {
-    if (p && p->runs)
-        worker_stop(&p->worker);
+    for (; p; p = p->second)
+        if (p->runs)
+            worker_stop(&p->worker);
 }
 
 void paths_free(struct paths *p)
 {
     if (!p)
         return;
+    paths_free(p->second);
     path_sockets_close(&p->sockets);
     worker_free(&p->worker);
     pthread_mutex_destroy(&p->lock);

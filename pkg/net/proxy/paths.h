@@ -1,6 +1,7 @@
 /*
  * Probes the direct or WireGuard routes to the pods of other nodes, and tells which have to use the tunnel
- * instead (path_plan.h). Its thread starts with the first such route.
+ * instead (path_plan.h). A node uses the tunnel if the route of either IP family fails. The thread of a
+ * family starts with its first such route.
  */
 #ifndef KATENA_PROXY_PATHS_H
 #define KATENA_PROXY_PATHS_H
