@@ -104,6 +104,7 @@ YAML
 
 reaches() { [ "$(kube exec client -- timeout 3 wget -qO- "http://$1/")" = open ]; }
 searches() { [[ $(kube exec client -- cat /etc/resolv.conf) = *" $1"* ]]; }
+asks_server() { kube exec client -- grep -qx "nameserver $1" /etc/resolv.conf; }
 pod_reaches_api() {
     # shellcheck disable=SC2016
     kube exec client -- sh -c 'nc -w 3 $KUBERNETES_SERVICE_HOST $KUBERNETES_SERVICE_PORT </dev/null'

@@ -2,7 +2,7 @@
 # it at the ExternalIP in an Ingress's status without the router's help.
 #
 # Tier: long
-# Areas: ingress network
+# Areas: ingress, network
 . "$ROOT/e2e/lib/hosts.sh"
 net_begin 3
 host_deny_by_default 1

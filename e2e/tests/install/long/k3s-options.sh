@@ -6,7 +6,6 @@
 [ -n "${E2E_PRIVATE:-}" ] || skip "it needs namespaces of its own"
 . "$ROOT/e2e/lib/default_hosts.sh"
 . "$ROOT/e2e/lib/k3s_options.sh"
-UNCOVERED=(cluster-dns)
 
 # Tabs separate its four columns.
 table=$(sed -E '/^(#|$)/d; s/ +\| /\t/; s/ +\| /\t/; s/ +\| /\t/' "$ROOT/e2e/data/k3s-options.txt")
@@ -15,7 +14,7 @@ options_with() { awk -F '\t' -v kind="$1" '$1 == kind { sub(/:.*/, "", $3); prin
 echo "the table has the options that the manual calls working"
 working=$(awk -F ' *[|] *' '$4 == "works" { gsub(/`/, "", $2); print $2 }' "$ROOT/docs/reference/k3s-options.md" | sort)
 for kind in default other; do
-    check_no_output comm -3 <(echo "$working") <({ options_with $kind && printf '%s\n' "${UNCOVERED[@]}"; } | sort -u)
+    check_no_output comm -3 <(echo "$working") <(options_with $kind | sort -u)
 done
 while IFS=$'\t' read -r _ host setting file; do
     [ "$host" != - ] || grep -q -- "${setting%%:*}" "$ROOT/$file" || fail "$file does not use ${setting%%:*}"

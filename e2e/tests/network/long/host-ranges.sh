@@ -2,7 +2,7 @@
 # address of the built-in DNS.
 #
 # Tier: long
-# Areas: network install
+# Areas: network, install
 . "$ROOT/e2e/lib/hosts.sh"
 net_begin 4
 mkdir -p www/cgi-bin && echo lan >www/cgi-bin/who

@@ -2,7 +2,7 @@
 # manual. No Service takes a reserved one. The data directory has the name that gives the DNS a port of the exports.
 #
 # Tier: long
-# Areas: network volumes
+# Areas: network, volumes
 . "$ROOT/e2e/lib/hosts.sh"
 net_begin 3
 first=$(python3 - "$TEST_DIR" <<'PYTHON'

@@ -2,7 +2,7 @@
 # do not notice, an idle node does not test, and it does not fight another program.
 #
 # Tier: long
-# Areas: network diagnosis
+# Areas: network, diagnosis
 . "$ROOT/e2e/lib/hosts.sh"
 net_begin 2
 host_begin_cluster 1
