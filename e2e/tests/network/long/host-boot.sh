@@ -37,7 +37,7 @@ printf '%s\n' 'link add wwan0 type veth peer name tower' 'link set wwan0 up' 'li
     'route replace default via 192.168.8.1' 'link set eth0 mtu 1400' | in_net 1 ip -batch -
 wait_contains 60 "interface is now 1400" cat node1.log
 printf '%s\n' 'link del wwan0' 'route add default via 10.99.0.254' | in_net 1 ip -batch -
-check_lacks "$(<node1.log)" "changed to 192.168.8.100 from 10.99.0.1"
+check_output_lacks "changed to 192.168.8.100 from 10.99.0.1" cat node1.log
 wait_contains 60 '10.99.0.1 2001:db8:1:' addresses
 
 udp_pod() {

@@ -122,7 +122,7 @@ new_resolver() {
 
 drop_rule() {
     in_net "$1" nft 'table inet guard { chain fwd0 { type filter hook forward priority -5; ip saddr 10.0.0.0/8 ct state new drop; }; }'
-    cause='`nft -a list chain inet guard fwd0`' undo="in_net $1 nft delete table inet guard"
+    cause='nft -a list chain inet guard fwd0' undo="in_net $1 nft delete table inet guard"
 }
 
 reject_dns() {

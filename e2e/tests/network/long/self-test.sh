@@ -3,6 +3,7 @@
 #
 # Tier: long
 # Areas: network, diagnosis
+# shellcheck disable=SC2016 # programs of awk and of another shell
 . "$ROOT/e2e/lib/hosts.sh"
 net_begin 2
 host_begin_cluster 1
@@ -11,7 +12,7 @@ checked() { { hkatena "$1" check -o json || true; } | jq -r '.checks[] | "\(.sta
 echo "a node without pods"
 wait_contains 60 'ok pods reach the cluster DNS (10.43.0.10:53)' checked 1
 check_contains "$(checked 1)" "ok pods reach the API's Service (10.43.0.1:443)"
-check_lacks "$(net_ip 1 addr)" 10.42.0.
+check_output_lacks 10.42.0. net_ip 1 addr
 
 echo "all hops, on a server and an agent"
 host_join agent 2
@@ -24,7 +25,7 @@ wait_contains 60 "ok pods reach the node's ingress (10.99.0.1:80)" checked 1
 for i in 1 2; do
     wait_contains 60 "ok pods reach pods of node node$((3 - i)) ($(pod_ip "p$((3 - i))"):80)" checked $i
     wait_contains 60 "ok pods reach a hostPort (10.99.0.$i:8123)" checked $i
-    check_lacks "$(checked $i)" "has a fault"
+    check_output_lacks "has a fault" checked $i
     check_equal "$(hk exec "p$i" -- awk '$1 == "Tcp:" && $7 ~ /^[0-9]/ { print $7 }' /proc/net/snmp)" 0 # accepted connections
 done
 check_equal "$(network_faults)" ''
@@ -32,7 +33,7 @@ check_equal "$(network_faults)" ''
 echo "a pod that a policy isolates is no fault"
 hk create -f - <<<'{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: deny}, spec: {podSelector: {}}}'
 wait_for 60 eval "! pod_asks p1 $(pod_ip p2)"
-check_lacks "$(checked 1)" "has a fault"
+check_output_lacks "has a fault" checked 1
 hk delete networkpolicy deny
 
 echo "a fault of which the kernel tells nothing is found on request"
@@ -43,7 +44,7 @@ wait_contains 30 "Pods cannot reach the cluster DNS" network_fault 2
 check_contains "$(hk get --raw /katena/v1/ui/troubles)" 'The network of node node2 has a fault'
 in_net 2 sysctl -qw "net.ipv4.conf.$port.arp_ignore=0"
 wait_equal 60 '' network_faults
-check_no_output in_net 2 sh -c 'nft list tables | grep trace || true'
+check_output_lacks trace in_net 2 nft list tables
 
 echo "nothing goes over a metered link unless somebody asks"
 hk label node node2 katena.io/metered=true
@@ -74,5 +75,11 @@ wait_equal 120 '' network_faults
 pod_asks p1 "$(pod_ip p2)"
 
 echo "an idle node makes no test"
-in_net 1 timeout 35 ip monitor link >links || true
-check_lacks "$(<links)" vethkt
+watch_links() { in_net 1 timeout "$1" ip monitor link || [ $? = 124 ]; }
+watch_links 10 >links &
+checked 1 >/dev/null
+sleep 2
+checked 1 >/dev/null
+wait $!
+check_contains "$(<links)" vethkt
+check_output_lacks vethkt watch_links 35
