@@ -70,8 +70,7 @@ static const char *option_meant(const char *name)
 static bool resembles_component(const char *name)
 {
     struct spelling s = {.written = name};
-    for (const struct node_component *row = node_table.rows; row < node_table.rows + node_table.count;
-         row++) {
+    for (const struct node_row *row = node_table.rows; row < node_table.rows + node_table.count; row++) {
         if (!row->part)
             continue;
         consider(&s, row->name);

@@ -1,6 +1,7 @@
 /* See node.h. */
 #include "node/node_internal.h"
 
+#include "base/deadline.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "cgroup/pod_freeze.h"
@@ -91,6 +92,7 @@ void node_stop(struct node *node)
     if (!node)
         return;
     node_components_stop(node);
+    deadline_free(node->renewal_deadline);
     close_unused(node->options.listen_fd);
     close_unused(node->options.kubelet_fd);
     close_unused(node->options.dns_fd);

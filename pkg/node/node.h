@@ -28,19 +28,20 @@ struct resource_key;
 /* Parts that a node can do without. */
 enum node_part {
     NODE_DNS = 1 << 0, /* answers pods' questions for names, at the tenth address of the services' network */
-    NODE_INGRESS = 1 << 1,        /* carries the requests for Ingresses */
-    NODE_LOAD_BALANCER = 1 << 2,  /* serves Services of that type at its own addresses */
-    NODE_STORAGE = 1 << 3,        /* makes local volumes for claims */
-    NODE_METRICS = 1 << 4,        /* tells what it and its pods use */
-    NODE_NETWORK = 1 << 5,        /* gives pods their network */
-    NODE_POLICY = 1 << 6,         /* enforces NetworkPolicies */
-    NODE_HELM = 1 << 7,           /* carries out HelmCharts */
-    NODE_IMAGE_SHARING = 1 << 8,  /* images from and to other nodes */
-    NODE_MULTICAST = 1 << 9,      /* calls for lost nodes on its links, and answers for NODE.local */
-    NODE_TUNNEL = 1 << 10,        /* carries what goes between nodes that are no neighbours */
-    NODE_SERVICE_PROXY = 1 << 11, /* forwards the addresses of Services */
-    NODE_SCHEDULER = 1 << 12,     /* see node_scheduler.h */
-    NODE_GRAPHS = 1 << 13,        /* keeps a day of resource usage */
+    NODE_INGRESS = 1 << 1,          /* carries the requests for Ingresses */
+    NODE_LOAD_BALANCER = 1 << 2,    /* serves Services of that type at its own addresses */
+    NODE_STORAGE = 1 << 3,          /* makes local volumes for claims */
+    NODE_METRICS = 1 << 4,          /* tells what it and its pods use */
+    NODE_NETWORK = 1 << 5,          /* gives pods their network */
+    NODE_POLICY = 1 << 6,           /* enforces NetworkPolicies */
+    NODE_HELM = 1 << 7,             /* carries out HelmCharts */
+    NODE_IMAGE_SHARING = 1 << 8,    /* images from and to other nodes */
+    NODE_MULTICAST = 1 << 9,        /* calls for lost nodes on its links, and answers for NODE.local */
+    NODE_TUNNEL = 1 << 10,          /* carries what goes between nodes that are no neighbours */
+    NODE_SERVICE_PROXY = 1 << 11,   /* forwards the addresses of Services */
+    NODE_SCHEDULER = 1 << 12,       /* see node_scheduler.h */
+    NODE_GRAPHS = 1 << 13,          /* keeps a day of resource usage */
+    NODE_HARDWARE_LABELS = 1 << 14, /* has no name: an agent needs a permission for it */
 };
 
 /* The part that --disable names so; 0: none. The second appends all names, each after a space. */
@@ -162,6 +163,9 @@ enum node_outcome node_outcome(const struct node *node);
 
 /* The line that users copy: <data-dir>/kubeconfig. Owned by node. */
 const char *node_kubeconfig(const struct node *node);
+
+/* The path of the container runtime's socket, the caller's. */
+char *node_runtime_socket(const struct node_options *options, const char *data_dir);
 
 /* {"server", "url"} or {"error"} of the agent that runs in a directory, the caller's; NULL: none does. */
 json_t *node_agent_status(const char *data_dir);

@@ -274,6 +274,7 @@ static int learn_cluster(struct node *node, struct err *err)
                  "=true",
                  node->name);
     node->options.disabled |= a->allows_ingress ? 0 : NODE_INGRESS;
+    node->options.disabled |= a->allows_hardware_labels ? 0 : NODE_HARDWARE_LABELS;
     return node_resolve_networks(node, err) ?: node_resolve_settings(node, err);
 }
 

@@ -10,7 +10,6 @@
 #include "node/node_internal.h"
 #include "proxy/proxy.h"
 #include "uplink/uplink.h"
-#include "witness/sensor.h"
 
 #define NODE_AGENT_REMOVED                                                                               \
     "this agent was removed from its cluster, so its pods are stopped. To join again, move %s away and " \
@@ -23,8 +22,6 @@ struct node_agent {
     struct uplink *uplink;
     struct kubelet_gate *gate;
     struct agent_kubelet_port *kubelet_port;
-    struct sensor sensor;
-    char *node_key_file;
     struct client *client;
     struct client_watch *watch;                  /* of its Node */
     bool allows_ingress, allows_hardware_labels; /* when it started */
@@ -53,8 +50,6 @@ void node_agent_free(struct node *node);
 
 void node_agent_open_kubelet_port(struct node *node);
 void node_agent_close_kubelet_port(struct node *node);
-void node_agent_start_sensor(struct node *node);
-void node_agent_stop_sensor(struct node *node);
 
 /* Whether the node is a server, or an agent with the features of AGENT_FEATURES_LEVEL. */
 static inline bool node_has_all_features(const struct node *node)

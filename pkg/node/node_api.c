@@ -118,6 +118,8 @@ void node_stop_api(struct node *node)
 void node_make_shared_clients(struct node *node)
 {
     node->scheduler_client = node_client(node, "system:kube-scheduler", RIGHTS_OF_USER);
+    if (node->api)
+        api_local_client_measure(node->scheduler_client);
     node->controller_client = node_client(node, "system:kube-controller-manager", RIGHTS_OF_USER);
     node->proxy_client = node_client(node, "system:kube-proxy", RIGHTS_OF_USER);
 }

@@ -164,6 +164,7 @@ int node_await(struct node *node, const sigset_t *ending)
                         .follow_fd = node->follow_fd,
                         .vip_retry_ms = INT64_MAX};
     int caught = 0;
+    node->renewal_deadline = node->renewal_deadline ?: deadline_new("CertificateRenewal", NULL, NULL, NULL);
     open_sources(&host, ending, node->watch_lost_fd);
     while (!caught && !is_outdated(node)) {
         if (host.mdns)

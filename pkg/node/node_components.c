@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/watchdog.h"
 #include "ipc_client/ipc_client.h"
+#include "node/node_env.h"
 #include "node/node_processes.h"
 
 #include <assert.h>
@@ -13,16 +14,22 @@ struct owned_client {
     size_t row;
 };
 
+struct row_state {
+    struct row_env env;
+    void *state; /* of its component */
+    bool begun, runs;
+};
+
 struct node_components {
     const struct node_table *table;
     struct buf clients;          /* of struct owned_client */
     struct watchdog_probe probe; /* of the start or the stop of one component */
     pthread_mutex_t lock;        /* for changes of the rest, and for other threads */
     size_t current;              /* the row that is starting */
-    bool begun[NODE_COMPONENTS_MAX], runs[NODE_COMPONENTS_MAX];
+    struct row_state *rows;
 };
 
-static bool is_wanted(const struct node *node, const struct node_component *row)
+static bool is_wanted(const struct node *node, const struct node_row *row)
 {
     const struct node_options *o = &node->options;
     unsigned roles = (o->agent ? ROLE_UPLINK : ROLE_CONTROL_PLANE) | (o->control_plane_only ? 0 : ROLE_PODS);
@@ -30,7 +37,7 @@ static bool is_wanted(const struct node *node, const struct node_component *row)
            (row->with_kubelet || !node->is_kubelet_process);
 }
 
-static bool is_elsewhere(const struct node *node, const struct node_component *row)
+static bool is_elsewhere(const struct node *node, const struct node_row *row)
 {
     return row->with_kubelet && node->options.kubelet_process;
 }
@@ -77,7 +84,7 @@ static bool has_work(void *arg)
 }
 
 /* Until watchdog_remove. */
-static void probe_row(struct node_components *c, const struct node_component *row)
+static void probe_row(struct node_components *c, const struct node_row *row)
 {
     c->probe = (struct watchdog_probe){.name = row->name, .lock = &c->lock, .has_work = has_work};
     watchdog_add(&c->probe);
@@ -86,25 +93,67 @@ static void probe_row(struct node_components *c, const struct node_component *ro
 static void set_runs(struct node_components *c, size_t row, bool runs)
 {
     pthread_mutex_lock(&c->lock);
-    c->begun[row] = true;
-    c->runs[row] = runs;
+    c->rows[row].begun = true;
+    c->rows[row].runs = runs;
     pthread_mutex_unlock(&c->lock);
+}
+
+/* Returns the previous one. */
+static void *set_state(struct node_components *c, size_t row, void *state)
+{
+    pthread_mutex_lock(&c->lock);
+    void *before = c->rows[row].state;
+    c->rows[row].state = state;
+    pthread_mutex_unlock(&c->lock);
+    return before;
+}
+
+const struct node_row *node_row_of(const struct node *node, const struct node_component *component)
+{
+    const struct node_table *table = node->components->table;
+    for (const struct node_row *row = table->rows; row < table->rows + table->count; row++)
+        if (row->component == component)
+            return row;
+    return NULL;
+}
+
+void *node_state(struct node *node, const struct node_component *component)
+{
+    struct node_components *c = node->components;
+    const struct node_row *row = node_row_of(node, component);
+    pthread_mutex_lock(&c->lock);
+    void *state = row ? c->rows[row - c->table->rows].state : NULL;
+    pthread_mutex_unlock(&c->lock);
+    return state;
+}
+
+static int start_here(struct node *node, size_t index, struct err *err)
+{
+    struct node_components *c = node->components;
+    const struct node_row *row = &c->table->rows[index];
+    const struct node_component *component = row->component;
+    if (row->start)
+        row->start(node);
+    if (!component)
+        return row->try_start ? row->try_start(node, err) : 0;
+    struct row_env *e = &c->rows[index].env;
+    node_env_init(e, node, row);
+    void *state = component->start ? component->start(&e->env) : NULL;
+    int rc = component->try_start ? component->try_start(&e->env, &state, err) : 0;
+    set_state(c, index, state);
+    return rc;
 }
 
 static int start_row(struct node *node, size_t index, struct err *err)
 {
     struct node_components *c = node->components;
-    const struct node_component *row = &c->table->rows[index];
+    const struct node_row *row = &c->table->rows[index];
     c->current = index;
     set_runs(c, index, false);
     bool elsewhere = is_elsewhere(node, row);
     if (!row->may_wait && !elsewhere)
         probe_row(c, row);
-    if (row->start && !elsewhere)
-        row->start(node);
-    int rc = elsewhere        ? kubelet_link_start_row(node, index, err)
-             : row->try_start ? row->try_start(node, err)
-                              : 0;
+    int rc = elsewhere ? kubelet_link_start_row(node, index, err) : start_here(node, index, err);
     watchdog_remove(&c->probe);
     set_runs(c, index, !rc);
     return rc;
@@ -112,18 +161,33 @@ static int start_row(struct node *node, size_t index, struct err *err)
 
 void node_components_init(struct node *node, const struct node_table *table)
 {
-    assert(table->count <= NODE_COMPONENTS_MAX);
     /* The kubelet's process stops answering when the first of its rows stops. */
     for (size_t i = 0; i < table->count; i++)
         assert(!table->rows[i].with_kubelet || table->rows[i].serves_requests);
     node->components = mem_alloc(sizeof(*node->components));
-    *node->components = (struct node_components){.table = table, .lock = PTHREAD_MUTEX_INITIALIZER};
+    *node->components = (struct node_components){.table = table,
+                                                 .lock = PTHREAD_MUTEX_INITIALIZER,
+                                                 .rows = mem_calloc(table->count, sizeof(struct row_state))};
+}
+
+static void stop_component(struct node_components *c, size_t index)
+{
+    const struct node_component *component = c->table->rows[index].component;
+    void *state = component->free ? c->rows[index].state : set_state(c, index, NULL);
+    if (state && component->stop)
+        component->stop(state);
+}
+
+void node_components_stop_early(struct node *node, const struct node_component *component)
+{
+    assert(!component->free);
+    stop_component(node->components, (size_t)(node_row_of(node, component) - node->components->table->rows));
 }
 
 static void stop_row(struct node *node, size_t index)
 {
     struct node_components *c = node->components;
-    const struct node_component *row = &c->table->rows[index];
+    const struct node_row *row = &c->table->rows[index];
     set_runs(c, index, false);
     if (is_elsewhere(node, row)) {
         kubelet_link_stop_row(node, index);
@@ -132,6 +196,8 @@ static void stop_row(struct node *node, size_t index)
     probe_row(c, row);
     if (row->stop)
         row->stop(node);
+    if (row->component)
+        stop_component(c, index);
     free_clients(node, index);
     watchdog_remove(&c->probe);
 }
@@ -141,10 +207,10 @@ bool node_components_stop_from(struct node *node, size_t first)
     struct node_components *c = node->components;
     bool left = false;
     for (size_t i = c->table->count; i-- > 0;) {
-        if (c->begun[i] && i >= first)
+        if (c->rows[i].begun && i >= first)
             stop_row(node, i);
-        c->begun[i] &= i < first;
-        left |= c->begun[i];
+        c->rows[i].begun &= i < first;
+        left |= c->rows[i].begun;
     }
     return left;
 }
@@ -154,9 +220,9 @@ int node_components_start_to(struct node *node, size_t last, struct err *err)
     struct node_components *c = node->components;
     int rc = 0;
     for (size_t i = 0; !rc && i <= last; i++) {
-        if (c->runs[i] || !is_wanted(node, &c->table->rows[i]))
+        if (c->rows[i].runs || !is_wanted(node, &c->table->rows[i]))
             continue;
-        if (c->begun[i]) /* its start has failed */
+        if (c->rows[i].begun) /* its start has failed */
             node_components_stop_from(node, i);
         rc = start_row(node, i, err);
     }
@@ -173,7 +239,7 @@ static void stop_rows(struct node *node, bool serve_requests)
 {
     struct node_components *c = node->components;
     for (size_t i = c->table->count; i-- > 0;)
-        if (c->begun[i] && c->table->rows[i].serves_requests == serve_requests)
+        if (c->rows[i].begun && c->table->rows[i].serves_requests == serve_requests)
             stop_row(node, i);
 }
 
@@ -192,19 +258,36 @@ static void hand_over(struct node *node)
     }
 }
 
+static void interrupt_row(struct node *node, const struct node_row *row, void *state)
+{
+    if (row->interrupt)
+        row->interrupt(node);
+    if (state && row->component->interrupt)
+        row->component->interrupt(state);
+}
+
+static void free_row(struct node *node, const struct node_row *row, void *state)
+{
+    if (row->free)
+        row->free(node);
+    if (state)
+        row->component->free(state);
+}
+
 void node_components_stop(struct node *node)
 {
     struct node_components *c = node->components;
-    const struct node_component *rows = c->table->rows;
+    const struct node_row *rows = c->table->rows;
     for (size_t i = c->table->count; i-- > 0;)
-        if (c->begun[i] && rows[i].interrupt)
-            rows[i].interrupt(node);
+        if (c->rows[i].begun)
+            interrupt_row(node, &rows[i], c->rows[i].state);
     stop_rows(node, false);
     hand_over(node);
     stop_rows(node, true);
     for (size_t i = c->table->count; i-- > 0;)
-        if (c->begun[i] && rows[i].free)
-            rows[i].free(node);
+        if (c->rows[i].begun)
+            free_row(node, &rows[i], set_state(c, i, NULL));
+    free(c->rows);
     buf_free(&c->clients);
     pthread_mutex_destroy(&c->lock);
     free(c);
@@ -215,9 +298,11 @@ json_t *node_components_report(void *node)
     struct node_components *c = ((struct node *)node)->components;
     json_t *report = json_object();
     pthread_mutex_lock(&c->lock);
-    for (size_t i = 0; i < c->table->count; i++)
-        if (c->begun[i] && (c->table->rows[i].start || c->table->rows[i].try_start))
-            json_object_set_new(report, c->table->rows[i].name, json_boolean(c->runs[i]));
+    for (size_t i = 0; i < c->table->count; i++) {
+        const struct node_row *row = &c->table->rows[i];
+        if (c->rows[i].begun && (row->component || row->start || row->try_start))
+            json_object_set_new(report, row->name, json_boolean(c->rows[i].runs));
+    }
     pthread_mutex_unlock(&c->lock);
     return report;
 }

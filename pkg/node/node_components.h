@@ -8,9 +8,8 @@
 #ifndef KATENA_NODE_COMPONENTS_H
 #define KATENA_NODE_COMPONENTS_H
 
+#include "client/node_component.h"
 #include "node/node.h"
-
-#define NODE_COMPONENTS_MAX 64
 
 enum node_role {
     ROLE_CONTROL_PLANE = 1 << 0, /* every server */
@@ -18,8 +17,9 @@ enum node_role {
     ROLE_UPLINK = 1 << 2,        /* every agent */
 };
 
-/* All functions may be NULL. The last three are also called after its own start has failed. */
-struct node_component {
+/* A row has a component, or is a core row: one that sets up the struct node, from which components get their
+ * struct node_env. */
+struct node_row {
     const char *name;
     unsigned needs;       /* a node with all these roles runs it, … */
     unsigned unless;      /* … unless one of these parts (enum node_part) is disabled */
@@ -28,6 +28,9 @@ struct node_component {
     bool with_kubelet;    /* a server runs it in the kubelet's process (node_processes.h) */
     bool serves_requests; /* it runs until the API has responded to its last request */
     bool may_wait;        /* for other machines, so the watchdog does not limit its start */
+    const struct node_component *component;
+
+    /* Of a core row. All may be NULL. The last three are also called after its own start has failed. */
     void (*start)(struct node *node);
     int (*try_start)(struct node *node, struct err *err); /* instead of start */
     void (*interrupt)(struct node *node);                 /* ends waits that would delay another's stop */
@@ -36,7 +39,7 @@ struct node_component {
 };
 
 struct node_table {
-    const struct node_component *rows;
+    const struct node_row *rows;
     size_t count;
 };
 extern const struct node_table node_table;
@@ -58,13 +61,12 @@ bool node_components_stop_from(struct node *node, size_t first);
 /* A new object with whether each component of this node runs, by name. Any thread. */
 json_t *node_components_report(void *node);
 
-enum node_rights {
-    RIGHTS_OF_USER, /* those that the built-in roles give its name */
-    RIGHTS_OF_NODE, /* a kubelet's; user is ignored */
-    RIGHTS_OF_ADMIN,
-};
+/* The state of a component; NULL: it has none here, or no longer. Any thread. */
+void *node_state(struct node *node, const struct node_component *component);
+/* Stops one that has no free function, and that no other uses, before its turn. */
+void node_components_stop_early(struct node *node, const struct node_component *component);
 
-/* A client for the component that is starting, which is freed after that component's stop. On an agent every
+/* A client for the row that is starting, which is freed after its stop. On an agent every
  * client has the agent's rights. */
 struct client *node_client(struct node *node, const char *user, enum node_rights rights);
 /* The same on a server's API, for any thread. The caller frees it with api_local_client_free. */

@@ -70,7 +70,7 @@ static int64_t restart_delay_us(const struct node *node)
     if (node->agent)
         return rand_below(SPREAD_US);
     mem_auto struct registry_validator *members = NULL;
-    int64_t count = (int64_t)node_load_members(node, &members), place = 0;
+    int64_t count = (int64_t)node_load_members(node->ledger, &members), place = 0;
     while (place < count && strcmp(members[place].name, node->name) != 0)
         place++;
     return ANSWER_US + place * SPREAD_US / MAX(count, 1);

@@ -3,8 +3,8 @@
 #define KATENA_NODE_INTERNAL_H
 
 #include "base/ip.h"
-#include "controller/manager.h"
 #include "host/host_address.h"
+#include "node/members.h"
 #include "node/node_components.h"
 #include "node/node_peers.h"
 #include "node/node_record.h"
@@ -66,62 +66,24 @@ struct node {
     struct partition_agent *partition_agent;
     struct peer_rpc *neighbours; /* the API's */
     struct blobs *blobs;
-    struct client *kubelet_client, *scheduler_client, *controller_client, *proxy_client, *storage_client;
+    struct client *kubelet_client, *scheduler_client, *controller_client, *proxy_client;
     pid_t containerd_ahead; /* while it is not supervised yet */
     bool ends_containerd;   /* at the stop, if no containers run: the start has launched it and has not
                                succeeded */
     struct containerd *containerd;
-    struct kubelet *kubelet; /* only in the process that runs it, like the three before and the next */
-    struct usage_sampler *usage;
+    struct kubelet *kubelet;             /* only in the process that runs it, like the three before */
     bool is_kubelet_process;             /* node_processes.h */
     struct kubelet_link *kubelet_link;   /* to that process; NULL: there is none */
     struct api_kubelet_ops kubelet_ops;  /* those that the API may use, … */
     void *kubelet_context;               /* … and their first argument; NULL: no kubelet runs */
     uint8_t seal_key[PKI_SEAL_KEY_SIZE]; /* for the variables of containers */
     uint32_t key_generation;             /* of the cluster's keys, for the kubelet's process */
-    struct local_volumes *local_volumes;
-    struct share_node *shares;
-    struct share_controller *share_controller;
-    struct mirror_node *mirrors;
-    struct mirror_controller *mirror_controller;
-    struct trash *trash;
-    struct snapshotter *snapshotter;
-    struct replication *keep;
-    struct agent_store *replicas;
-    _Atomic int64_t merged_epoch; /* node_merges.c: in which the members have last confirmed a merge, … */
-    atomic_bool asks_members;     /* … and whether a thread is asking them */
-    struct scheduler *scheduler;
-    struct scheduler_opt_out *scheduler_opt_out; /* node_scheduler.h; NULL: it is not disabled here */
-    struct manager *manager;
-    struct findings_reporter *findings;
-    struct hardware_labeler *hardware_labeler;
-    struct scorer *scorer;
-    struct components *leader_election;
-    struct event_recorder *quarantine_events; /* only if the start found something in quarantine */
-    struct witness *witness;
-    struct settler *settler;
-    struct billing_reporter *billing_reporter;
-    struct rebalance *balance;
-    struct sleeper *sleeper;
     struct proxy *proxy;
-    struct netcheck *netcheck;
     struct dns *dns;
     struct dns_standby *dns_standby; /* only in the kubelet's process */
     int dns_port;                    /* 0: it does not answer */
-    struct ingress *ingress;
     struct node_vip *vip;
-    struct extdns *extdns;
-    struct manifests *manifests;
-    struct backup *backup;
-    char *runtime_socket; /* for the hooks of backups */
-    struct backup_relay *backup_relay;
-    struct backup_service *backup_service;
-    struct updater *updater;
-    struct alerts *alerts;
-    struct deadline_monitor *deadline_monitor;
-    struct client *deadlines_client;
     struct deadline *renewal_deadline; /* of the certificates */
-    struct helm *helm;
     _Atomic enum node_outcome outcome;
     atomic_bool cloned; /* it ends because another machine has its key */
     int watch_lost_fd;  /* readable: a component may have missed deletions */
@@ -143,10 +105,9 @@ int node_await_acceptance(struct node *node, struct err *err);
 /* After the API has stopped (node_handover.c). The result is logged. */
 void node_hand_over(struct node *node);
 
-/* node_runtime.c. The first two are steps of node_processes.h. The caller frees the socket's path. */
+/* node_runtime.c. The first two are steps of node_processes.h. */
 void node_start_runtime_ahead(struct node *node);
 void node_end_runtime_ahead(struct node *node);
-char *node_runtime_socket(const struct node *node);
 /* The pods' addresses on this node; NULL: they get their network from somebody else. */
 const char *node_own_network(const struct node *node);
 
@@ -185,16 +146,11 @@ bool node_service_address(char out[NODE_ADDRESS_MAX], const char *cidr, uint32_t
 /* The pods of `katena demo` may come to any node. */
 void node_link_sample_image(const char *data_dir);
 
-/* node_proxy.c: those of struct proxy_options; arg is the node. */
+/* node_proxy.c: that of struct proxy_options; arg is the node. */
 bool node_api_ready(void *arg);
-json_t *node_peer_addresses(void *arg);
-/* The members at the head of the chain; returns how many. The caller frees *out. */
-size_t node_load_members(const struct node *node, struct registry_validator **out);
 
 /* node_servers.c. vips is an array, or NULL. A failure is logged. */
 void node_note_servers(const struct node *node, const json_t *vips);
-/* A new object with the URL of each server's API, by name. */
-json_t *node_server_urls(void *node);
 
 /* node_tunnel.c. Those of struct proxy_options; arg is the node. */
 json_t *node_far_nodes(void *arg);
@@ -211,38 +167,17 @@ void node_apply_settings(const struct node *node);
 void node_halt_pods(struct node *node);
 void node_release_volumes(void *node);
 
-/* node_signer.c */
-struct certificate_signer node_signer(struct node *node);
-
 /* node_partition.c. Stores the policy and the witness of a new cluster; else warns of options that differ. */
 int node_apply_partition_options(struct node *node, struct err *err);
 
-/* ---- the functions of the rows of node_table.c that have no header of their own ---- */
+/* ---- the core rows of node_table.c that have no header of their own ---- */
 
 int node_start_api(struct node *node, struct err *err);
 void node_interrupt_api(struct node *node);
 void node_stop_api(struct node *node);
 void node_make_shared_clients(struct node *node);
-void node_report_quarantine(struct node *node);
-void node_stop_quarantine(struct node *node);
-void node_start_deadlines(struct node *node);
-void node_stop_deadlines(struct node *node);
-void node_start_controllers(struct node *node);
-void node_stop_controllers(struct node *node);
 void node_start_agents(struct node *node);
 void node_stop_agents(struct node *node);
-void node_start_leader_election(struct node *node);
-void node_stop_leader_election(struct node *node);
-void node_start_reputation(struct node *node);
-void node_stop_reputation(struct node *node);
-void node_start_alerts(struct node *node);
-void node_stop_alerts(struct node *node);
-void node_start_billing(struct node *node);
-void node_stop_billing(struct node *node);
-void node_start_billing_reports(struct node *node);
-void node_stop_billing_reports(struct node *node);
-void node_start_trash(struct node *node);
-void node_stop_trash(struct node *node);
 int node_start_dns(struct node *node, struct err *err);
 void node_stop_dns(struct node *node);
 void node_start_dns_standby(struct node *node);
@@ -252,51 +187,14 @@ int node_start_runtime(struct node *node, struct err *err);
 void node_stop_runtime(struct node *node);
 int node_start_proxy(struct node *node, struct err *err);
 void node_stop_proxy(struct node *node);
-void node_start_netcheck(struct node *node);
-void node_stop_netcheck(struct node *node);
 void node_tunnel_start(struct node *node);
 void node_tunnel_stop(struct node *node);
-void node_start_sleep(struct node *node);
-void node_stop_sleep(struct node *node);
 void node_start_kubelet_client(struct node *node);
 void node_stop_kubelet_client(struct node *node);
 int node_start_kubelet(struct node *node, struct err *err);
 void node_stop_kubelet(struct node *node);
 void node_start_kubelet_api(struct node *node);
 void node_stop_kubelet_api(struct node *node);
-void node_start_labeler(struct node *node);
-void node_stop_labeler(struct node *node);
-void node_start_graphs(struct node *node);
-void node_stop_graphs(struct node *node);
-void node_settle_storage_class(struct node *node);
-void node_interrupt_replication(struct node *node);
-void node_start_replication(struct node *node);
-void node_stop_replication(struct node *node);
-void node_start_snapshotter(struct node *node);
-void node_stop_snapshotter(struct node *node);
-void node_start_shares(struct node *node);
-void node_stop_shares(struct node *node);
-void node_start_mirrors(struct node *node);
-void node_stop_mirrors(struct node *node);
-void node_start_local_volumes(struct node *node);
-void node_stop_local_volumes(struct node *node);
-void node_start_ingress(struct node *node);
-void node_stop_ingress(struct node *node);
-void node_start_witness(struct node *node);
-void node_stop_witness(struct node *node);
-void node_start_balance(struct node *node);
-void node_stop_balance(struct node *node);
-void node_start_backup(struct node *node);
-void node_stop_backup(struct node *node);
-void node_free_backup(struct node *node);
-void node_start_manifests(struct node *node);
-void node_stop_manifests(struct node *node);
-void node_start_helm(struct node *node);
-void node_stop_helm(struct node *node);
-void node_start_links(struct node *node);
-void node_stop_links(struct node *node);
-void node_start_updater(struct node *node);
-void node_stop_updater(struct node *node);
 void node_start_metrics(struct node *node);
 void node_stop_metrics(struct node *node);
 

@@ -1,11 +1,10 @@
-/* Starts and stops the kubelet, and what reports on its behalf. */
+/* Starts and stops the kubelet. */
 #include "node/node_agent.h"
 
 #include "base/file.h"
 #include "base/mem.h"
 #include "cgroup/pod_freeze.h"
 #include "cri/containerd.h"
-#include "hardware/labeler.h"
 #include "helpers/move.h"
 #include "helpers/network.h"
 #include "helpers/node_features.h"
@@ -14,11 +13,9 @@
 #include "image/images.h"
 #include "kubelet/inspection.h"
 #include "kubelet/kubelet.h"
-#include "kubelet/metrics/metrics.h"
 #include "migration/migration.h"
 #include "node/node_processes.h"
 #include "replication/replication.h"
-#include "usage/sampler.h"
 #include "mirror/drbd.h"
 
 #define OPEN_FILES 16384 /* each log that is followed takes three */
@@ -83,7 +80,7 @@ static struct kubelet_guard guard_of(struct node *node)
 
 int node_start_kubelet(struct node *node, struct err *err)
 {
-    mem_auto char *endpoint = node_runtime_socket(node);
+    mem_auto char *endpoint = node_runtime_socket(&node->options, node->data_dir);
     file_raise_limit(OPEN_FILES); /* after the start of containerd, whose containers would inherit it */
     struct client *move_client =
         node->containerd && node_has_all_features(node) ? node_client(node, MOVE_USER, RIGHTS_OF_USER) : NULL;
@@ -176,28 +173,4 @@ void node_take_step(struct node *node, enum node_step step)
         kubelet_retire(node->kubelet);
     else
         kubelet_interrupt(node->kubelet);
-}
-
-void node_start_labeler(struct node *node)
-{
-    if (!node->agent || node->agent->allows_hardware_labels)
-        node->hardware_labeler =
-            hardware_labeler_start(node->kubelet_client, node->name, node->options.hardware_labels);
-}
-
-void node_stop_labeler(struct node *node)
-{
-    hardware_labeler_stop(node->hardware_labeler);
-}
-
-void node_start_graphs(struct node *node)
-{
-    struct client *client = node->agent ? NULL : node_client(node, "system:katena:graphs", RIGHTS_OF_ADMIN);
-    node->usage =
-        usage_sampler_start(client, node->neighbours, node->name, kubelet_take_readings, node->kubelet);
-}
-
-void node_stop_graphs(struct node *node)
-{
-    usage_sampler_stop(node->usage);
 }

@@ -2,22 +2,23 @@
 #include "node/node_internal.h"
 
 #include "dns/dns.h"
+#include "node/components/components.h"
 #include "reconcile/reconciler.h"
+#include "scheduler/component.h"
 #include "scheduler/scheduler.h"
-#include "witness/witness.h"
 
 static void put_metrics(void *arg, enum api_metrics_endpoint endpoint, struct buf *out)
 {
     struct node *node = arg;
     if (endpoint == API_METRICS_ALL)
         reconcile_metrics_put(out);
-    if (endpoint == API_METRICS_ALL && node->witness)
-        witness_put_metrics(node->witness, out);
-    if ((endpoint == API_METRICS_ALL || endpoint == API_METRICS_SCHEDULER) && node->scheduler)
-        scheduler_metrics_put(node->scheduler, out);
+    if (endpoint == API_METRICS_ALL)
+        objectives_put_metrics(node_state(node, &objectives_component), out);
+    if (endpoint == API_METRICS_ALL || endpoint == API_METRICS_SCHEDULER)
+        scheduler_metrics_put(scheduler_of(node_state(node, &scheduler_component)), out);
     if ((endpoint == API_METRICS_ALL || endpoint == API_METRICS_DNS) && node->dns)
         dns_put_metrics(node->dns, out);
-    if (endpoint == API_METRICS_SCHEDULER && node->scheduler)
+    if (endpoint == API_METRICS_SCHEDULER)
         api_local_client_metrics(node->scheduler_client, out);
     if (endpoint == API_METRICS_KUBELET && node->kubelet_client)
         api_local_client_metrics(node->kubelet_client, out);

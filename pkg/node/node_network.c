@@ -357,7 +357,7 @@ static int check_removed(struct node *node, struct err *err)
     if (!node->record.removed)
         return 0;
     mem_auto struct registry_validator *members = NULL;
-    size_t count = node_load_members(node, &members);
+    size_t count = node_load_members(node->ledger, &members);
     if (!registry_find(members, count, ledger_node_public(node->ledger)))
         return node_removed_err(err, node->data_dir);
     node->record.removed = count > 1;

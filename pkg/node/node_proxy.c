@@ -1,24 +1,18 @@
-/* Starts and stops the service proxy, the network check and the ingress proxy. */
+/* Starts and stops the service proxy. */
 #include "node/node_agent.h"
 
-#include "base/ip_lenient.h"
 #include "base/mem.h"
 #include "client/kube.h"
 #include "context/internal_object.h"
 #include "context/partition_config.h"
 #include "cri/containerd.h"
 #include "dns/dns.h"
-#include "dns/resolver.h"
 #include "helpers/network.h"
 #include "host/pod_bridge.h"
 #include "ingress/ingress.h"
 #include "ledger/readiness.h"
-#include "netcheck/netcheck.h"
 #include "node/node_vip.h"
 #include "proxy/host_settings.h"
-#include "validator/registry.h"
-
-#include <string.h>
 
 bool node_api_ready(void *arg)
 {
@@ -26,39 +20,10 @@ bool node_api_ready(void *arg)
     return ledger_readiness(node->ledger) == LEDGER_READY;
 }
 
-/* Of "HOST:PORT"; NULL where the host is a name. */
-static json_t *peer_address(const char *text)
+static json_t *peer_addresses(void *arg)
 {
-    const char *colon = strrchr(text, ':');
-    size_t brackets = *text == '[';
-    if (!colon || (size_t)(colon - text) < 2 * brackets)
-        return NULL;
-    mem_auto char *host = mem_strndup(text + brackets, (size_t)(colon - text) - 2 * brackets);
-    char clean[IP_TEXT_MAX];
-    struct ip ip;
-    if (!ip_parse_lenient(&ip, host))
-        return NULL;
-    return json_pack("{ss si}", "ip", ip_print(clean, &ip), "port", (int)strtol(colon + 1, NULL, 10));
-}
-
-size_t node_load_members(const struct node *node, struct registry_validator **out)
-{
-    const struct state_store_ops *ops = ledger_store_ops(node->ledger);
-    struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(node->ledger));
-    size_t count = registry_load(out, ops, snapshot);
-    ops->snapshot_end(snapshot);
-    return count;
-}
-
-json_t *node_peer_addresses(void *arg)
-{
-    mem_auto struct registry_validator *members = NULL;
-    size_t count = node_load_members(arg, &members);
-    json_t *all = json_array();
-    for (size_t i = 0; i < count; i++)
-        for (size_t k = 0; k < members[i].address_count; k++)
-            json_array_append_new(all, peer_address(members[i].addresses[k]));
-    return all;
+    const struct node *node = arg;
+    return node_member_addresses(node->ledger);
 }
 
 static json_t *repair_host_ports(void *arg, const json_t *last, bool may_have_rules)
@@ -122,7 +87,7 @@ int node_start_proxy(struct node *node, struct err *err)
                                     .ingress_user = pod_network_user,
                                     .sends_back = sends_back,
                                     .api_ready = node_api_ready,
-                                    .peer_addresses = node_peer_addresses,
+                                    .peer_addresses = peer_addresses,
                                     .far_nodes = node_far_nodes,
                                     .send_packet = node_send_packet,
                                     .probes_routes = !(node->options.disabled & NODE_TUNNEL),
@@ -136,39 +101,4 @@ int node_start_proxy(struct node *node, struct err *err)
 void node_stop_proxy(struct node *node)
 {
     proxy_stop(node->proxy);
-}
-
-void node_start_netcheck(struct node *node)
-{
-    mem_auto char *reservations = containerd_reservations(node->data_dir);
-    if (node->proxy)
-        node->netcheck =
-            netcheck_start(&(struct netcheck_options){.client = node_client(node, NULL, RIGHTS_OF_NODE),
-                                                      .proxy = node->proxy,
-                                                      .peers = node->neighbours,
-                                                      .cluster_domain = resolver_cluster_domain(),
-                                                      .reservations = reservations});
-}
-
-void node_stop_netcheck(struct node *node)
-{
-    netcheck_stop(node->netcheck);
-}
-
-void node_start_ingress(struct node *node)
-{
-    struct ingress_options options = {.client = node_client(node, "system:katena:ingress", RIGHTS_OF_USER),
-                                      .data_dir = node->data_dir,
-                                      .node_name = node->name,
-                                      .disabled = node->options.disabled & NODE_INGRESS,
-                                      .on_agent = node->agent != NULL,
-                                      .for_agents = node->options.control_plane_only,
-                                      .exclusive_hosts = node->options.ingress_exclusive_hosts,
-                                      .virtual_ips = node_vip_addresses(node->vip)};
-    node->ingress = ingress_start(&options);
-}
-
-void node_stop_ingress(struct node *node)
-{
-    ingress_stop(node->ingress);
 }

@@ -117,8 +117,8 @@ void node_stop_runtime(struct node *node)
     node_end_runtime_ahead(node);
 }
 
-char *node_runtime_socket(const struct node *node)
+char *node_runtime_socket(const struct node_options *options, const char *data_dir)
 {
-    const char *endpoint = node->options.container_runtime_endpoint;
-    return endpoint ? mem_strdup(cri_endpoint_path(endpoint)) : containerd_socket(node->data_dir);
+    const char *endpoint = options->container_runtime_endpoint;
+    return endpoint ? mem_strdup(cri_endpoint_path(endpoint)) : containerd_socket(data_dir);
 }

@@ -1,6 +1,7 @@
-/* Records where other machines reach the API, for `katena kubeconfig --remote`; see node_internal.h. */
-#include "node/node_internal.h"
+/* Records where other machines reach the API, for `katena kubeconfig --remote`, and tells the agents. */
+#include "node/node_agent.h"
 
+#include "agents/agents.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "codec/json.h"
@@ -44,7 +45,7 @@ static json_t *member_url(const struct node *node, const struct registry_validat
 static json_t *member_urls(const struct node *node, size_t least)
 {
     mem_auto struct registry_validator *members = NULL;
-    size_t count = node_load_members(node, &members);
+    size_t count = node_load_members(node->ledger, &members);
     json_t *urls = json_object();
     for (size_t i = 0; count >= least && i < count; i++)
         json_object_set_new(urls, members[i].name, member_url(node, &members[i]));
@@ -73,7 +74,19 @@ void node_note_servers(const struct node *node, const json_t *vips)
         log_warn("node", "%s", err.message);
 }
 
-json_t *node_server_urls(void *node)
+static json_t *server_urls(void *node)
 {
     return member_urls(node, 1);
+}
+
+void node_start_agents(struct node *node)
+{
+    agents_start(api_server_agents(node->api),
+                 &(struct agents_options){node->controller_client, server_urls, node_agent_pins, node,
+                                          node->options.wireguard});
+}
+
+void node_stop_agents(struct node *node)
+{
+    agents_stop(api_server_agents(node->api));
 }

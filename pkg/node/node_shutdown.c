@@ -1,8 +1,6 @@
 /* Graceful shutdown of a node whose host is powering off, or that has left its cluster; see node.h. */
 #include "node/node_internal.h"
 
-#include "backup/backup.h"
-#include "backup/service.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
@@ -13,6 +11,7 @@
 #include "cri/runtime.h"
 #include "ingress/ingress.h"
 #include "kubelet/kubelet.h"
+#include "node/components/components.h"
 #include "node/node_processes.h"
 #include "node/node_vip.h"
 #include "replication/replication.h"
@@ -63,9 +62,9 @@ static bool is_volume(const char *point, const char *relative)
 void node_release_volumes(void *arg)
 {
     struct node *node = arg;
-    share_node_release(node->shares);
+    share_node_release(node_state(node, &share_node_component));
     if (node_outcome(node) != NODE_REMOVED)
-        replication_flush_begin(node->keep);
+        replication_flush_begin(node_state(node, &replication_component));
 }
 
 void node_halt_pods(struct node *node)
@@ -76,18 +75,11 @@ void node_halt_pods(struct node *node)
                           node);
 }
 
-/* The replicas come first, since a failover uses them. But one that hangs leaves the backup half of the time.
- */
 static void save_volumes(struct node *node, int64_t end_us)
 {
-    if (node->backup || node->agent)
-        replication_flush_await(node->keep, end_us - (end_us - clock_mono_us()) / 2);
-    if (node->backup)
-        backup_finish(node->backup, end_us);
-    backup_service_finish(node->backup_service, end_us);
-    replication_flush_await(node->keep, end_us);
-    replication_flush_report(node->keep);
-    mirror_node_release(node->mirrors, MIN(clock_mono_us() + HANDOVER_US, end_us));
+    backup_save_volumes(node_state(node, &backup_component), node_state(node, &replication_component),
+                        end_us);
+    mirror_node_release(node_state(node, &mirror_node_component), MIN(clock_mono_us() + HANDOVER_US, end_us));
 }
 
 void node_shut_down(struct node *node)
@@ -99,8 +91,7 @@ void node_shut_down(struct node *node)
     bool runs_pods = node->kubelet_context != NULL;
     node_vip_stop(node);                                   /* clients move on before the pods end */
     if (runs_pods && node_outcome(node) == NODE_REMOVED) { /* its routes get no updates any more */
-        ingress_stop(node->ingress);
-        node->ingress = NULL;
+        node_components_stop_early(node, &ingress_component);
         ingress_cleanup(node->data_dir);
     }
     if (runs_pods) {

@@ -17,6 +17,7 @@
 #include "helpers/cluster_addresses.h"
 #include "helpers/network.h"
 #include "ingress/ingress.h"
+#include "node/components/components.h"
 #include "node/node_internal.h"
 #include "object/pod_ranges.h"
 #include "pki/serving_names.h"
@@ -226,7 +227,7 @@ static void start_elections(struct node_vip *v)
     struct vip_options options = {.client = v->node->proxy_client,
                                   .node_name = v->node->name,
                                   .reloaded = v->reloaded,
-                                  .alone = node_load_members(v->node, &members) < 2,
+                                  .alone = node_load_members(v->node->ledger, &members) < 2,
                                   .fitness = fitness_of,
                                   .reachable = is_reachable,
                                   .arg = v};
@@ -239,7 +240,7 @@ static void start_elections(struct node_vip *v)
 /* The addresses that must not float, as members: those of the nodes, and of this node's gateway. */
 static json_t *reserved_addresses(struct node *node)
 {
-    json_auto_t *peers = node_peer_addresses(node);
+    json_auto_t *peers = node_member_addresses(node->ledger);
     json_t *reserved = json_object();
     struct ip subnet, gateway;
     char text[IP_TEXT_MAX];
@@ -307,8 +308,9 @@ static void apply(struct node_vip *v, const json_t *configmap, const json_t *zon
     node_note_servers(node, v->vips);
     if (node->proxy)
         proxy_set_virtual_ips(node->proxy, v->vips);
-    if (node->ingress)
-        ingress_set_virtual_ips(node->ingress, v->vips);
+    struct ingress *ingress = node_state(node, &ingress_component);
+    if (ingress)
+        ingress_set_virtual_ips(ingress, v->vips);
     follow_elections(v);
 }
 

@@ -294,15 +294,16 @@ static int64_t run_pass(void *arg)
     return next_us;
 }
 
-struct helm *helm_start(const struct helm_options *options)
+/* Charts may have objects of any kind, so it acts as an administrator. */
+static void *start(const struct node_env *env)
 {
     static const struct reconcile_source sources[] = {
         {&charts, .metadata = true}, {&configs, .metadata = true}, {0}};
     struct helm *h = mem_zalloc(sizeof(*h));
-    h->client = options->client;
-    h->events = event_recorder_new(h->client, "helm-controller", options->node_name);
-    h->data_dir = mem_strdup(options->data_dir);
-    h->node = mem_strdup(options->node_name);
+    h->client = node_env_client(env, HELM_USER, RIGHTS_OF_ADMIN);
+    h->events = event_recorder_new(h->client, "helm-controller", env->node_name);
+    h->data_dir = mem_strdup(env->data_dir);
+    h->node = mem_strdup(env->node_name);
     h->reconciler = reconciler_new(
         &(struct reconciler_options){"helm", h->client, .arg = h, .pass = run_pass, .gate = GATE_ALL});
     reconciler_watch(h->reconciler, sources);
@@ -310,10 +311,9 @@ struct helm *helm_start(const struct helm_options *options)
     return h;
 }
 
-void helm_stop(struct helm *h)
+static void stop(void *state)
 {
-    if (!h)
-        return;
+    struct helm *h = state;
     reconciler_free(h->reconciler);
     event_recorder_free(h->events);
     json_decref(h->delays);
@@ -321,3 +321,5 @@ void helm_stop(struct helm *h)
     free(h->node);
     free(h);
 }
+
+const struct node_component helm_component = {.start = start, .stop = stop};

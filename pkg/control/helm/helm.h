@@ -6,19 +6,11 @@
 #ifndef KATENA_HELM_HELM_H
 #define KATENA_HELM_HELM_H
 
-#include "client/client.h"
+#include "client/node_component.h"
 
 #define HELM_USER "system:katena:helm"
 
-struct helm;
-
-struct helm_options {
-    struct client *client; /* borrowed until the stop, and nobody else's */
-    const char *data_dir;
-    const char *node_name;
-};
-
-struct helm *helm_start(const struct helm_options *options);
-void helm_stop(struct helm *h); /* ends a Helm that is at work; NULL is fine */
+/* Its stop ends a Helm that is at work. */
+extern const struct node_component helm_component;
 
 #endif

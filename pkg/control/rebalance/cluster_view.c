@@ -34,7 +34,7 @@ static void find_live(struct cluster_view *cluster_view, struct ledger *ledger,
 
 void cluster_view_read(struct cluster_view *cluster_view, const struct rebalance *b, int64_t number)
 {
-    struct ledger *ledger = b->o.ledger;
+    struct ledger *ledger = b->env->ledger;
     const struct state_store_ops *ops = ledger_store_ops(ledger);
     struct state_snapshot *snapshot = ops->snapshot_begin(ledger_store(ledger));
     struct state_object plan;
@@ -72,10 +72,10 @@ bool plan_involves(const struct cluster_view *cluster_view, const char *node)
 
 int offer_view_read(struct offer_view *view, const struct rebalance *b, struct err *err)
 {
-    struct client *client = b->o.reader;
-    mem_auto char *here = mem_printf("spec.nodeName=%s", b->o.node_name);
+    struct client *client = b->env->reader;
+    mem_auto char *here = mem_printf("spec.nodeName=%s", b->env->node_name);
     *view = (struct offer_view){.now_us = clock_wall_us()};
-    if (client_get(client, &kube_nodes, NULL, b->o.node_name, &view->node, err) ||
+    if (client_get(client, &kube_nodes, NULL, b->env->node_name, &view->node, err) ||
         client_list(client, &kube_pods, NULL, NULL, here, &view->pods, err) ||
         client_list(client, &kube_move_policies, NULL, NULL, NULL, &view->policies, err) ||
         client_list(client, &kube_moves, NULL, NULL, "status.phase!=Succeeded", &view->moves, err) ||

@@ -23,7 +23,7 @@ static int take_disruption(struct rebalance *b, const struct offer_view *view, c
     timefmt_seconds(now, view->now_us / 1000000);
     budget_allow(status, json_int_or(0, status, "disruptionsAllowed") - 1, view->now_us);
     json_set_str(json_object_ensure(status, "disruptedPods"), kube_name(pod), now);
-    return client_update(b->o.writer, &disruption_budgets, "status", budget, NULL, err);
+    return client_update(b->writer, &disruption_budgets, "status", budget, NULL, err);
 }
 
 /* The dry run keeps a budget from being charged for a Move that is refused. */
@@ -35,9 +35,9 @@ static int create(struct rebalance *b, const struct offer_view *view, const json
                                    .namespace = kube_namespace(pod),
                                    .body = move,
                                    .dry_run = true};
-    if (client_do(b->o.writer, &trial, NULL, err) || take_disruption(b, view, pod, err))
+    if (client_do(b->writer, &trial, NULL, err) || take_disruption(b, view, pod, err))
         return err->code;
-    return client_create(b->o.writer, &kube_moves, kube_namespace(pod), move, NULL, err);
+    return client_create(b->writer, &kube_moves, kube_namespace(pod), move, NULL, err);
 }
 
 /* What a quota or a webhook refuses leaves no failed Move behind, and would be planned for ever. */
@@ -74,7 +74,7 @@ static int migrate(struct rebalance *b, const char *uid, const char *to, long lo
 void evict_follow_plan(struct rebalance *b, const struct cluster_view *cluster_view)
 {
     bool concerned = memcmp(b->seen, cluster_view->round.after, TX_ID_SIZE) != 0 &&
-                     plan_involves(cluster_view, b->o.node_name);
+                     plan_involves(cluster_view, b->env->node_name);
     pthread_mutex_lock(&b->lock);
     memcpy(b->seen, cluster_view->round.after, TX_ID_SIZE);
     if (concerned)
@@ -86,7 +86,7 @@ void evict_follow_plan(struct rebalance *b, const struct cluster_view *cluster_v
     {
         const char *uid = json_str_or_empty(move, "pod"), *to = json_str_or_empty(move, "to");
         struct err err;
-        if (!strcmp(json_str_or_empty(move, "from"), b->o.node_name) &&
+        if (!strcmp(json_str_or_empty(move, "from"), b->env->node_name) &&
             migrate(b, uid, to, json_int_or(0, cluster_view->plan, "round"), &err))
             log_info("balance", "pod %s is not migrated to %s: %s", uid, to, err.message);
     }

@@ -18,7 +18,7 @@ void producer_notify(struct rebalance *b, const struct cluster_view *cluster_vie
     const char *producer = cluster_view->round.nodes[cluster_view->live[0]]->name;
     json_auto_t *question = json_pack("{sI}", "round", (json_int_t)cluster_view->round.number);
     struct err err;
-    if (peer_rpc_ask_json(b->o.peers, producer, SERVICE_NEWS, question, OVERLAY_MEMBER_S, NULL, &err))
+    if (peer_rpc_ask_json(b->env->rpc, producer, SERVICE_NEWS, question, OVERLAY_MEMBER_S, NULL, &err))
         log_info("balance", "cannot send an update to %s: %s", producer, err.message);
 }
 
@@ -46,14 +46,14 @@ static void notify_sources(struct rebalance *b, const json_t *plan)
             json_array_append(sources, json_at(move, "from"));
         json_object_set_new(notified, json_str(move, "from"), json_true());
     }
-    json_decref(gather_ask(b->o.peers, sources, SERVICE_PLANNED, question));
+    json_decref(gather_ask(b->env->rpc, sources, SERVICE_PLANNED, question));
 }
 
 static int produce(struct rebalance *b, const struct cluster_view *cluster_view, struct err *err)
 {
     const struct plan_round *round = &cluster_view->round;
     mem_auto struct plan_report *reports = mem_calloc(round->count, sizeof(*reports));
-    size_t count = gather_reports(reports, b->o.peers, round, cluster_view->live, cluster_view->live_count);
+    size_t count = gather_reports(reports, b->env->rpc, round, cluster_view->live, cluster_view->live_count);
     if (count <= round->count / 2)
         return err_set(err, ERR_UNAVAILABLE, "only %zu of %u nodes have reported", count, round->count);
     json_auto_t *plan = plan_make(round, reports, count);
@@ -62,11 +62,11 @@ static int produce(struct rebalance *b, const struct cluster_view *cluster_view,
     if (!plan)
         return 0;
     struct tx *tx = plan_tx(round, plan);
-    if (ledger_encode(b->o.ledger, tx, err)) {
+    if (ledger_encode(b->env->ledger, tx, err)) {
         tx_free(tx);
         return err->code;
     }
-    int rc = ledger_submit_wait(b->o.ledger, tx, NULL, err);
+    int rc = ledger_submit_wait(b->env->ledger, tx, NULL, err);
     if (!rc)
         notify_sources(b, plan);
     return rc;

@@ -50,17 +50,17 @@ static int64_t pass(void *arg)
         return RECONCILE_NEVER;
     }
     /* A merge may bring a policy back before the level. */
-    if (ledger_level(b->o.ledger) < PLAN_LEVEL)
+    if (ledger_level(b->env->ledger) < PLAN_LEVEL)
         return ROUND_US;
-    int64_t pods_us = b->o.kubelet ? sync_pods(b) : RECONCILE_NEVER, produce_us = produce_if_due(b);
+    int64_t pods_us = b->env->kubelet ? sync_pods(b) : RECONCILE_NEVER, produce_us = produce_if_due(b);
     return reconcile_until(MIN(pods_us, produce_us));
 }
 
 static void begin(struct rebalance *b)
 {
     for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
-        peer_rpc_serve(b->o.peers, services[i].name, services[i].fn, b);
-    peer_rpc_serve(b->o.peers, SERVICE_REPORTS, gather_answer, b->o.peers);
+        peer_rpc_serve(b->env->rpc, services[i].name, services[i].fn, b);
+    peer_rpc_serve(b->env->rpc, SERVICE_REPORTS, gather_answer, b->env->rpc);
     b->begun = true;
 }
 
@@ -82,26 +82,31 @@ static void on_policy(void *arg, enum client_event event, const json_t *policy)
         reconciler_wake(b->reconciler);
 }
 
-struct rebalance *rebalance_start(const struct rebalance_options *options)
+static void *start(const struct node_env *env)
 {
     static const struct reconcile_source sources[] = {{&kube_move_policies, .fn = on_policy}, {0}};
     struct rebalance *b = mem_alloc(sizeof(*b));
-    *b = (struct rebalance){
-        .o = *options, .policies = json_object(), .excluded = json_object(), .warm_up = SURVEY_WARM_UP};
+    *b = (struct rebalance){.env = env,
+                            .writer = node_env_client(env, REBALANCE_USER, RIGHTS_OF_USER),
+                            .policies = json_object(),
+                            .excluded = json_object(),
+                            .warm_up = SURVEY_WARM_UP};
     pthread_mutex_init(&b->lock, NULL);
     b->reconciler =
-        reconciler_new(&(struct reconciler_options){"rebalancing", b->o.reader, .arg = b, .pass = pass});
+        reconciler_new(&(struct reconciler_options){"rebalancing", b->env->reader, .arg = b, .pass = pass});
     reconciler_watch(b->reconciler, sources);
     return b;
 }
 
-void rebalance_stop(struct rebalance *b)
+/* After peer_rpc_interrupt. */
+static void stop(void *state)
 {
+    struct rebalance *b = state;
     reconciler_stop(b->reconciler);
     if (b->begun) {
-        peer_rpc_withdraw(b->o.peers, SERVICE_REPORTS);
+        peer_rpc_withdraw(b->env->rpc, SERVICE_REPORTS);
         for (size_t i = 0; i < sizeof(services) / sizeof(*services); i++)
-            peer_rpc_withdraw(b->o.peers, services[i].name);
+            peer_rpc_withdraw(b->env->rpc, services[i].name);
     }
     reconciler_free(b->reconciler);
     json_decref(b->policies);
@@ -110,3 +115,5 @@ void rebalance_stop(struct rebalance *b)
     pthread_mutex_destroy(&b->lock);
     free(b);
 }
+
+const struct node_component rebalancing_component = {.start = start, .stop = stop};

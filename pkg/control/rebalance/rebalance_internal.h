@@ -5,6 +5,9 @@
 #ifndef KATENA_REBALANCE_INTERNAL_H
 #define KATENA_REBALANCE_INTERNAL_H
 
+#include "blob/peer_rpc.h"
+#include "client/kubelet_ops.h"
+#include "ledger/ledger.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -30,7 +33,8 @@ struct load_state {
 };
 
 struct rebalance {
-    struct rebalance_options o;
+    const struct node_env *env;
+    struct client *writer; /* REBALANCE_USER */
     struct reconciler *reconciler;
     atomic_bool on;     /* some policy asks for it */
     atomic_bool wanted; /* a node has notified this one of a change */

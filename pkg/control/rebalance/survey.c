@@ -65,7 +65,8 @@ void survey_measure(struct rebalance *b, const struct cluster_view *cluster_view
     view_auto struct offer_view view = {0};
     json_auto_t *summary = NULL;
     struct err err;
-    if (offer_view_read(&view, b, &err) || b->o.kubelet_ops->summary(b->o.kubelet, false, &summary, &err)) {
+    if (offer_view_read(&view, b, &err) ||
+        b->env->kubelet_ops->summary(b->env->kubelet, false, &summary, &err)) {
         if (b->gauge)
             log_warn("balance", "cannot get the resource usage of pods: %s", err.message);
         survey_forget(b);
@@ -113,9 +114,9 @@ static int fill_report(struct rebalance *b, struct plan_report *report, const st
     json_auto_t *candidates = offer_candidates(&view, gauge), *nodes = NULL, *namespaces = NULL, *pods = NULL;
     if (!json_array_size(candidates))
         return 0;
-    if (client_list(b->o.reader, &kube_nodes, NULL, NULL, NULL, &nodes, err) ||
-        client_list(b->o.reader, &kube_namespaces, NULL, NULL, NULL, &namespaces, err) ||
-        client_list(b->o.reader, &kube_pods, NULL, NULL, NULL, &pods, err))
+    if (client_list(b->env->reader, &kube_nodes, NULL, NULL, NULL, &nodes, err) ||
+        client_list(b->env->reader, &kube_namespaces, NULL, NULL, NULL, &namespaces, err) ||
+        client_list(b->env->reader, &kube_pods, NULL, NULL, NULL, &pods, err))
         return err->code;
     offer_fill(report, round, &view, gauge, candidates,
                &(struct move_cluster){.nodes = nodes,
@@ -130,7 +131,7 @@ static int send_report(const struct rebalance *b, struct plan_report *report, co
                        struct sink answer, struct err *err)
 {
     uint8_t secret_key[NODE_KEY_SIZE];
-    mem_auto char *path = mem_printf("%s/chain/node.key", b->o.data_dir);
+    mem_auto char *path = mem_printf("%s/chain/node.key", b->env->data_dir);
     if (node_key_load(secret_key, path, err))
         return err->code;
     plan_report_sign(report, round, secret_key);
@@ -147,12 +148,12 @@ int survey_answer(void *arg, const json_t *question, struct sink answer, struct 
         return err_set(err, ERR_INVALID, CLOCKS_DIFFER);
     cluster_view_auto struct cluster_view cluster_view;
     cluster_view_read(&cluster_view, b, number);
-    struct plan_report report = {.place = plan_place(&cluster_view.round, b->o.node_name)};
+    struct plan_report report = {.place = plan_place(&cluster_view.round, b->env->node_name)};
     if (report.place == cluster_view.round.count)
         return err_set(err, ERR_UNAVAILABLE, "it is not a voting node");
     pthread_mutex_lock(&b->lock);
     bool planned = memcmp(b->seen, cluster_view.round.after, TX_ID_SIZE) != 0 &&
-                   plan_involves(&cluster_view, b->o.node_name);
+                   plan_involves(&cluster_view, b->env->node_name);
     json_auto_t *gauge = b->warm_up || planned ? NULL : json_deep_copy(b->gauge);
     struct load_state load_state = b->load_state;
     pthread_mutex_unlock(&b->lock);

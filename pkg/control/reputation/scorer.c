@@ -13,6 +13,7 @@
 #include "reconcile/reconciler.h"
 #include "reputation/failure_plan.h"
 #include "reputation/score_plan.h"
+#include "scheduler/component.h"
 #include "scheduler/scheduler.h"
 
 #include <pthread.h>
@@ -22,7 +23,7 @@
 #define WARM_UP_S 5 /* a node that has just reached the majority may still be connecting to the rest */
 
 struct scorer {
-    struct scorer_options options;
+    const struct node_env *env;
     struct client *client;
     struct reconciler *reconciler;
 
@@ -48,7 +49,8 @@ static void on_reputation(void *arg, enum client_event event, const json_t *obje
     if (event == CLIENT_SYNCED)
         return;
     const json_t *current = event == CLIENT_DELETED ? NULL : object;
-    scheduler_set_preference(s->options.scheduler, reputation_preference(current));
+    scheduler_set_preference(scheduler_of(node_env_state(s->env, &scheduler_component)),
+                             reputation_preference(current));
     pthread_mutex_lock(&s->lock);
     bool same_spec = json_equal(json_at(current, "spec"), json_at(s->reputation, "spec"));
     json_decref(s->reputation);
@@ -119,9 +121,9 @@ static void add_node(struct survey *survey, const json_t *node)
     const json_t *server = json_at(survey->members, name), *ready = kube_condition(node, "Ready");
     if (!server && !node_is_agent(node))
         return;
-    bool up = (server ? json_is_true(server)
-                      : client_liveness(survey->scorer->options.client, name) == CLIENT_LIVE) &&
-              !strcmp(json_str_or_empty(ready, "status"), "True");
+    bool up =
+        (server ? json_is_true(server) : client_liveness(survey->scorer->env->reader, name) == CLIENT_LIVE) &&
+        !strcmp(json_str_or_empty(ready, "status"), "True");
     json_object_set_new(survey->members, name, json_boolean(up));
     if (up)
         json_set_int(survey->ready_since, name, kube_time(json_str(ready, "lastTransitionTime")) / SECOND_US);
@@ -139,7 +141,7 @@ static json_t *add_pod(void *arg, json_t *pod)
 
 static int survey_run(struct survey *survey, struct err *err)
 {
-    struct client *client = survey->scorer->options.client;
+    struct client *client = survey->scorer->env->reader;
     json_auto_t *nodes = NULL, *none = NULL;
     if (client_list_picked(client, &kube_nodes, pick_node, NULL, &nodes, err))
         return err->code;
@@ -153,7 +155,7 @@ static int survey_run(struct survey *survey, struct err *err)
 static void write_scores(struct scorer *s, const json_t *reputation)
 {
     struct err err;
-    json_auto_t *members = s->options.members(s->options.arg), *ready_since = json_object();
+    json_auto_t *members = node_env_servers(s->env), *ready_since = json_object();
     pthread_mutex_lock(&s->lock);
     json_auto_t *jobs = json_deep_copy(s->jobs), *breaches = json_deep_copy(s->breaches),
                 *outcomes = json_deep_copy(s->outcomes);
@@ -175,7 +177,7 @@ static int64_t sample(void *arg)
 {
     static const char work[] = "reputation";
     struct scorer *s = arg;
-    struct client *client = s->options.client;
+    struct client *client = s->env->reader;
     pthread_mutex_lock(&s->lock);
     json_auto_t *reputation = json_deep_copy(s->reputation);
     failures_prune(s->outcomes, wall_s());
@@ -195,26 +197,25 @@ static int64_t sample(void *arg)
     return MIN(pause_s, reputation_interval_s(reputation)) * SECOND_US;
 }
 
-struct scorer *scorer_start(const struct scorer_options *options)
+static void *start(const struct node_env *env)
 {
     static const struct reconcile_source sources[] = {{&kube_reputations, .fn = on_reputation}, {0}};
     struct scorer *s = mem_alloc(sizeof(*s));
-    *s = (struct scorer){.options = *options,
-                         .client = client_as(options->client, "reputation-controller"),
+    *s = (struct scorer){.env = env,
+                         .client = client_as(env->reader, "reputation-controller"),
                          .lock = PTHREAD_MUTEX_INITIALIZER,
                          .jobs = json_object(),
                          .outcomes = json_object(),
                          .breaches = json_object()};
     s->reconciler =
-        reconciler_new(&(struct reconciler_options){"reputation", options->client, .arg = s, .pass = sample});
+        reconciler_new(&(struct reconciler_options){"reputation", env->reader, .arg = s, .pass = sample});
     reconciler_watch(s->reconciler, sources);
     return s;
 }
 
-void scorer_stop(struct scorer *scorer)
+static void stop(void *state)
 {
-    if (!scorer)
-        return;
+    struct scorer *scorer = state;
     reconciler_free(scorer->reconciler);
     json_decref(scorer->namespaces);
     json_decref(scorer->reputation);
@@ -224,3 +225,5 @@ void scorer_stop(struct scorer *scorer)
     pthread_mutex_destroy(&scorer->lock);
     free(scorer);
 }
+
+const struct node_component reputation_component = {.start = start, .stop = stop};

@@ -280,20 +280,22 @@ static int64_t run_pass(void *arg)
     return sync_all(s->client);
 }
 
-struct snapshotter *snapshotter_start(struct client *client)
+static void *start(const struct node_env *env)
 {
     struct snapshotter *s = mem_alloc(sizeof(*s));
-    s->client = client_as(client, "volume-snapshot-controller");
-    s->reconciler = reconciler_new(&(struct reconciler_options){"vol-snapshots", s->client, client, .arg = s,
-                                                                .pass = run_pass, .gate = GATE_ALL});
+    s->client = client_as(env->reader, "volume-snapshot-controller");
+    s->reconciler = reconciler_new(&(struct reconciler_options){
+        "vol-snapshots", s->client, env->reader, .arg = s, .pass = run_pass, .gate = GATE_ALL});
     reconciler_follow_kinds(s->reconciler, NULL);
     reconciler_wake(s->reconciler);
     return s;
 }
 
-void snapshotter_stop(struct snapshotter *s)
+static void stop(void *state)
 {
-    if (s)
-        reconciler_free(s->reconciler);
+    struct snapshotter *s = state;
+    reconciler_free(s->reconciler);
     free(s);
 }
+
+const struct node_component volume_snapshots_component = {.start = start, .stop = stop};

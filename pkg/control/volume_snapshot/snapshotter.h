@@ -6,12 +6,8 @@
 #ifndef KATENA_VOLUME_SNAPSHOT_SNAPSHOTTER_H
 #define KATENA_VOLUME_SNAPSHOT_SNAPSHOTTER_H
 
-#include "client/client.h"
+#include "client/node_component.h"
 
-struct snapshotter;
-
-/* client: that of the controllers; it outlives the snapshotter. */
-struct snapshotter *snapshotter_start(struct client *client);
-void snapshotter_stop(struct snapshotter *snapshotter); /* takes NULL */
+extern const struct node_component volume_snapshots_component;
 
 #endif

@@ -171,14 +171,15 @@ static void on_prices(void *settler, enum client_event event, const json_t *pric
         reconciler_wake(((struct settler *)settler)->reconciler);
 }
 
-struct settler *settler_start(struct api_server *server, struct client *watcher)
+static void *start(const struct node_env *env)
 {
+    struct api_server *server = env->api;
     static const struct reconcile_source sources[] = {{&kube_price_lists, .fn = on_prices}, {0}};
     struct settler *settler = mem_zalloc(sizeof(*settler));
     json_auto_t *statements = billing_names(server, &billing_statements);
     settler->server = server;
     settler->reconciler =
-        reconciler_new(&(struct reconciler_options){"billing", watcher, .arg = settler, .pass = pass});
+        reconciler_new(&(struct reconciler_options){"billing", env->reader, .arg = settler, .pass = pass});
     /* The PriceList may be gone while the last payment, or the end of the hold, is still to come. */
     if (json_array_size(statements) ||
         blockstore_held_us(ledger_store(api_ledger(server))) != BLOCKSTORE_NO_HOLD)
@@ -187,10 +188,9 @@ struct settler *settler_start(struct api_server *server, struct client *watcher)
     return settler;
 }
 
-void settler_stop(struct settler *settler)
+static void stop(void *state)
 {
-    if (!settler)
-        return;
+    struct settler *settler = state;
     reconciler_stop(settler->reconciler);
     if (settler->client)
         api_events_remove(settler->server, on_ledger, settler);
@@ -198,3 +198,5 @@ void settler_stop(struct settler *settler)
     reconciler_free(settler->reconciler);
     free(settler);
 }
+
+const struct node_component billing_component = {.start = start, .stop = stop};

@@ -324,3 +324,17 @@ void links_free(void *state)
     explicit_bzero(&links->keys, sizeof(links->keys));
     free(links);
 }
+
+static void *start(const struct node_env *env)
+{
+    struct links *links = api_extension_state(env->api, &links_extension);
+    links_start(links, env->reader);
+    return links;
+}
+
+static void stop(void *links)
+{
+    links_stop(links);
+}
+
+const struct node_component links_component = {.start = start, .stop = stop};

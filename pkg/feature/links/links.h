@@ -10,6 +10,7 @@
 #ifndef KATENA_LINKS_LINKS_H
 #define KATENA_LINKS_LINKS_H
 
+#include "client/node_component.h"
 #include "http/extension.h"
 
 #define LINKS_PATH "/katena/v1/link"
@@ -19,6 +20,7 @@ struct links;
 
 /* Its state is the struct links, from links_new. */
 extern const struct api_extension links_extension;
+extern const struct node_component links_component; /* starts and stops that */
 
 void *links_new(struct api_server *server);
 /* reader is only used for watches, and must outlive links_stop. */

@@ -9,9 +9,12 @@
 #ifndef KATENA_MIRROR_MIRROR_H
 #define KATENA_MIRROR_MIRROR_H
 
-#include "client/client.h"
+#include "client/node_component.h"
 
 #define MIRROR_ACCOUNT "volume-mirrors"
+
+/* The two parts below; the state of each is its struct. */
+extern const struct node_component mirror_node_component, mirror_controller_component;
 
 /* ---- on each node that has volumes ---- */
 

@@ -294,3 +294,15 @@ void mirror_controller_stop(struct mirror_controller *c)
     pthread_mutex_destroy(&c->lock);
     free(c);
 }
+
+static void *start(const struct node_env *env)
+{
+    return mirror_controller_start(env->reader);
+}
+
+static void stop(void *controller)
+{
+    mirror_controller_stop(controller);
+}
+
+const struct node_component mirror_controller_component = {.start = start, .stop = stop};

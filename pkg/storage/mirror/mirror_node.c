@@ -317,3 +317,17 @@ int mirror_cleanup(const char *data_dir, struct err *err)
         mirror_network_remove(NULL);
     return 0;
 }
+
+static void *start(const struct node_env *env)
+{
+    mem_auto char *address = mem_strndup(env->ips, strcspn(env->ips, ","));
+    return env->has_all_features ? mirror_node_start(env->reader, env->data_dir, env->node_name, address)
+                                 : NULL;
+}
+
+static void stop(void *node)
+{
+    mirror_node_stop(node);
+}
+
+const struct node_component mirror_node_component = {.start = start, .stop = stop};

@@ -8,9 +8,12 @@
 #ifndef KATENA_SHARE_SHARE_H
 #define KATENA_SHARE_SHARE_H
 
-#include "client/client.h"
+#include "client/node_component.h"
 
 #define SHARE_ACCOUNT "volume-shares"
+
+/* The two parts below; the state of each is its struct. */
+extern const struct node_component share_node_component, share_controller_component;
 
 /* ---- on each node that runs pods: its exports, the firewall, and stale_mounts.h ---- */
 

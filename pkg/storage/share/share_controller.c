@@ -175,3 +175,15 @@ void share_controller_stop(struct share_controller *c)
     pthread_mutex_destroy(&c->lock);
     free(c);
 }
+
+static void *start(const struct node_env *env)
+{
+    return share_controller_start(env->reader);
+}
+
+static void stop(void *controller)
+{
+    share_controller_stop(controller);
+}
+
+const struct node_component share_controller_component = {.start = start, .stop = stop};

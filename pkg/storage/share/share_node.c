@@ -204,3 +204,16 @@ void share_cleanup(const char *data_dir)
     stop_all(data_dir);
     nft_table_remove(TABLE);
 }
+
+/* A node without volumes of its own still keeps its pods from the exports of others. */
+static void *start(const struct node_env *env)
+{
+    return env->has_all_features ? share_node_start(env->reader, env->data_dir, env->node_name) : NULL;
+}
+
+static void stop(void *node)
+{
+    share_node_stop(node);
+}
+
+const struct node_component share_node_component = {.start = start, .stop = stop};

@@ -191,9 +191,10 @@ WRAP(int, node_check_refusal, struct node *product, struct err *err)
 }
 
 /* All nodes would share the process's one list of deadlines. */
-WRAP(void, node_start_deadlines, struct node *product)
+WRAP(void *, deadline_monitor_start, int (*publish)(void *arg), void *arg)
 {
-    (void)product;
+    (void)publish, (void)arg;
+    return NULL;
 }
 
 /* It is a process of its own, and acts only while katena is dead for longer than it is here. */

@@ -58,11 +58,11 @@ static void test_a_failed_start_is_undone(void **state)
     start_and_stop(&options);
     size_t descriptors = count_entries("/proc/self/fd");
     for (size_t failing = 0; failing <= node_table.count; failing++) {
-        struct node_component rows[NODE_COMPONENTS_MAX];
+        mem_auto struct node_row *rows = mem_calloc(failing + 1, sizeof(*rows));
         struct node *node = NULL;
         struct err err;
         memcpy(rows, node_table.rows, failing * sizeof(*rows));
-        rows[failing] = (struct node_component){"failing", .try_start = fail_to_start};
+        rows[failing] = (struct node_row){"failing", .try_start = fail_to_start};
         const struct node_table table = {rows, failing + 1};
         assert_int_equal(node_start_with(&node, &options, &table, &err), ERR_IO);
         assert_string_equal(err.message, "on purpose");
@@ -97,8 +97,7 @@ static void test_each_part_has_one_name(void **state)
 {
     (void)state;
     unsigned parts = 0;
-    for (const struct node_component *row = node_table.rows; row < node_table.rows + node_table.count;
-         row++) {
+    for (const struct node_row *row = node_table.rows; row < node_table.rows + node_table.count; row++) {
         assert_int_equal(node_part_named(row->name), row->part);
         assert_false(parts & row->part);
         parts |= row->part;

@@ -3,15 +3,14 @@
  * member has a scheduler. The members shard that work, so a node with the option still takes its share until
  * all have it. They list themselves in the ConfigMap kube-system/katena-scheduler-disabled.
  */
-#ifndef KATENA_NODE_SCHEDULER_H
-#define KATENA_NODE_SCHEDULER_H
+#ifndef KATENA_SCHEDULER_COMPONENT_H
+#define KATENA_SCHEDULER_COMPONENT_H
 
-#include "base/err.h"
+#include "client/node_component.h"
 
-struct node;
+extern const struct node_component scheduler_component;
 
-/* On the thread that starts and stops the node, while node->scheduler_client exists. */
-int node_start_scheduler(struct node *node, struct err *err);
-void node_stop_scheduler(struct node *node);
+/* The scheduler in the component's state. Any thread. */
+struct scheduler *scheduler_of(void *state);
 
 #endif

@@ -1,23 +1,24 @@
-/* See node_scheduler.h. */
-#include "node/node_scheduler.h"
+/* See component.h. */
+#include "scheduler/component.h"
 
 #include "base/log.h"
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
-#include "node/node_internal.h"
 #include "scheduler/scheduler.h"
 
+#include <pthread.h>
 #include <string.h>
 
 #define NAMESPACE "kube-system"
 #define NAME "katena-scheduler-disabled"
 
-struct scheduler_opt_out {
-    struct node *node;
-    struct client_watch *watch;
-    pthread_mutex_t lock; /* what follows */
-    json_t *names;        /* of the nodes that have the option, as members; may be NULL */
+struct scheduling {
+    const struct node_env *env;
+    struct scheduler *scheduler;
+    struct client_watch *watch; /* only with the option */
+    pthread_mutex_t lock;       /* what follows */
+    json_t *names;              /* of the nodes that have the option, as members; may be NULL */
     bool synced;
 };
 
@@ -39,7 +40,7 @@ static int publish(struct client *client, const char *node_name, bool disabled, 
 
 static void on_event(void *arg, enum client_event event, const json_t *object)
 {
-    struct scheduler_opt_out *o = arg;
+    struct scheduling *o = arg;
     pthread_mutex_lock(&o->lock);
     if (event == CLIENT_SYNCED) {
         o->synced = true;
@@ -48,53 +49,60 @@ static void on_event(void *arg, enum client_event event, const json_t *object)
         o->names = event == CLIENT_DELETED ? NULL : json_deep_copy(json_at(object, "data"));
     }
     pthread_mutex_unlock(&o->lock);
-    scheduler_retry(o->node->scheduler);
+    scheduler_retry(o->scheduler);
 }
 
 static bool other_member_schedules(void *arg)
 {
-    struct scheduler_opt_out *o = arg;
-    mem_auto struct registry_validator *members = NULL;
-    size_t count = node_load_members(o->node, &members);
+    struct scheduling *o = arg;
+    json_auto_t *members = node_env_levels(o->env);
+    const char *name;
+    const json_t *level;
     bool found = false;
     pthread_mutex_lock(&o->lock);
-    for (size_t i = 0; o->synced && i < count; i++)
-        found |= strcmp(members[i].name, o->node->name) != 0 && !json_object_get(o->names, members[i].name);
+    json_object_foreach(members, name, level)
+    {
+        found |= o->synced && strcmp(name, o->env->node_name) != 0 && !json_object_get(o->names, name);
+    }
     pthread_mutex_unlock(&o->lock);
     return found;
 }
 
-int node_start_scheduler(struct node *node, struct err *err)
+static int start(const struct node_env *env, void **state, struct err *err)
 {
-    struct client *client = node_client(node, "system:katena", RIGHTS_OF_ADMIN);
-    api_local_client_measure(node->scheduler_client);
-    bool disabled = node->options.disabled & NODE_SCHEDULER;
+    struct client *client = node_env_client(env, "system:katena", RIGHTS_OF_ADMIN);
+    struct scheduling *o = *state = mem_alloc(sizeof(*o));
     struct err why;
-    if (publish(client, node->name, disabled, &why))
+    *o = (struct scheduling){.env = env, .lock = PTHREAD_MUTEX_INITIALIZER};
+    if (publish(client, env->node_name, env->disabled, &why))
         log_warn("node",
                  "other nodes do not learn whether the scheduler is disabled here until the next start: %s",
                  why.message);
-    if (!disabled)
-        return scheduler_start(&node->scheduler, node->scheduler_client, err);
-    struct scheduler_opt_out *o = node->scheduler_opt_out = mem_alloc(sizeof(*o));
-    *o = (struct scheduler_opt_out){.node = node, .lock = PTHREAD_MUTEX_INITIALIZER};
+    if (!env->disabled)
+        return scheduler_start(&o->scheduler, env->scheduler_client, err);
     int rc =
-        scheduler_start_conditional(&node->scheduler, node->scheduler_client, other_member_schedules, o, err);
+        scheduler_start_conditional(&o->scheduler, env->scheduler_client, other_member_schedules, o, err);
     if (!rc)
         o->watch =
             client_watch_start(client, &kube_configmaps, NAMESPACE, "metadata.name=" NAME, on_event, o);
     return rc;
 }
 
-void node_stop_scheduler(struct node *node)
+static void stop(void *state)
 {
-    struct scheduler_opt_out *o = node->scheduler_opt_out;
-    if (o && o->watch)
+    struct scheduling *o = state;
+    if (o->watch)
         client_watch_stop(o->watch);
-    scheduler_stop(node->scheduler);
-    if (!o)
-        return;
+    scheduler_stop(o->scheduler);
     json_decref(o->names);
     pthread_mutex_destroy(&o->lock);
     free(o);
+}
+
+const struct node_component scheduler_component = {.try_start = start, .stop = stop};
+
+struct scheduler *scheduler_of(void *state)
+{
+    const struct scheduling *o = state;
+    return o->scheduler;
 }

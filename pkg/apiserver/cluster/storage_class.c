@@ -1,9 +1,5 @@
-/*
- * Removes the StorageClass local-path when the last node stops provisioning volumes, since the chart of
- * Rancher's provisioner installs one of that name. A ConfigMap records that no user deleted it, so it is
- * restored when a node provisions volumes again.
- */
-#include "node/node_internal.h"
+/* See storage_class.h. */
+#include "cluster/storage_class.h"
 
 #include "base/log.h"
 #include "client/agent_node.h"
@@ -95,13 +91,16 @@ static int bring_back(struct client *client, struct err *err)
                                   : client_delete(client, &kube_configmaps, NOTE_NAMESPACE, NOTE, NULL, err);
 }
 
-void node_settle_storage_class(struct node *node)
+static void *start(const struct node_env *env)
 {
-    struct client *client = node_client(node, "system:katena:storage-class", RIGHTS_OF_ADMIN);
+    struct client *client = node_env_client(env, "system:katena:storage-class", RIGHTS_OF_ADMIN);
     struct err err;
-    int rc = node->options.disabled & NODE_STORAGE ? put_away(client, &err) : bring_back(client, &err);
+    int rc = env->has_volumes ? bring_back(client, &err) : put_away(client, &err);
     if (rc && rc != ERR_NOT_FOUND)
         log_warn("node",
                  "the StorageClass " STORAGE_LOCAL_CLASS " is left unchanged until the next start: %s",
                  err.message);
+    return NULL;
 }
+
+const struct node_component storage_class_component = {.start = start};

@@ -1,5 +1,5 @@
-/* Checks the quarantined objects against the API when the node starts, and reports them. */
-#include "node/node_internal.h"
+/* See report.h. */
+#include "quarantine/report.h"
 
 #include "base/log.h"
 #include "base/mem.h"
@@ -28,35 +28,38 @@ static json_t *check(struct client *client, const json_t *entry)
     return object;
 }
 
-static void report(const struct node *node, struct event_recorder *events, const json_t *entry,
+static void report(const char *node_name, struct event_recorder *events, const json_t *entry,
                    const json_t *object)
 {
     const char *resource = json_str_or_empty(entry, "resource"),
                *message = json_str_or_empty(entry, "message");
     json_auto_t *self = json_pack("{ss ss s{ss ss}}", "apiVersion", "v1", "kind", "Node", "metadata", "name",
-                                  node->name, "uid", node->name);
+                                  node_name, "uid", node_name);
     log_error("quarantine", "%s %s is in quarantine: %s", *resource ? resource : "file",
               json_str_or_empty(entry, "key"), message);
-    event_record(events, object ?: self, EVENT_WARNING, "Quarantined", "On node %s, %s", node->name, message);
+    event_record(events, object ?: self, EVENT_WARNING, "Quarantined", "On node %s, %s", node_name, message);
 }
 
-void node_report_quarantine(struct node *node)
+static void *start(const struct node_env *env)
 {
     json_auto_t *before = quarantine_list();
     if (!json_array_size(before))
-        return;
-    struct client *client = node_client(node, "system:katena", RIGHTS_OF_ADMIN);
-    node->quarantine_events = event_recorder_new(client, "quarantine", node->name);
+        return NULL;
+    struct client *client = node_env_client(env, "system:katena", RIGHTS_OF_ADMIN);
+    struct event_recorder *events = event_recorder_new(client, "quarantine", env->node_name);
     for (size_t i = 0; i < json_array_size(before); i++)
         json_decref(check(client, json_array_get(before, i)));
     json_auto_t *left = quarantine_list();
     for (size_t i = 0; i < json_array_size(left); i++) {
         json_auto_t *object = check(client, json_array_get(left, i));
-        report(node, node->quarantine_events, json_array_get(left, i), object);
+        report(env->node_name, events, json_array_get(left, i), object);
     }
+    return events;
 }
 
-void node_stop_quarantine(struct node *node)
+static void stop(void *events)
 {
-    event_recorder_free(node->quarantine_events);
+    event_recorder_free(events);
 }
+
+const struct node_component quarantine_component = {.start = start, .stop = stop};
