@@ -8,6 +8,7 @@
 #include "client/kube.h"
 #include "hardware/discover.h"
 #include "hardware/label_plan.h"
+#include "reconcile/reconciler.h"
 
 #include <linux/netlink.h>
 #include <string.h>
@@ -21,7 +22,8 @@
 #define UEVENT_GROUP_KERNEL 1
 
 struct hardware_labeler {
-    struct worker worker; /* its descriptor receives uevents */
+    struct reconciler *reconciler;
+    int uevent_fd;
     struct client *client;
     const char *node_name;
     bool enabled;
@@ -73,7 +75,7 @@ static int64_t pass(void *arg)
     struct hardware_labeler *l = arg;
     struct err err;
     int64_t now_us = clock_mono_us(), earliest_us = MAX(now_us + SETTLE_US, l->pause_end_us);
-    if (drain_uevents(l->worker.fd) && l->due_us > earliest_us) {
+    if (drain_uevents(l->uevent_fd) && l->due_us > earliest_us) {
         l->due_us = earliest_us;
         l->pause_end_us = earliest_us + PAUSE_US;
     }
@@ -84,7 +86,7 @@ static int64_t pass(void *arg)
         log_warn("hardware", "cannot update the hardware labels of node %s: %s", l->node_name, err.message);
     l->backoff_us = rc ? worker_backoff(l->backoff_us, SETTLE_US, RESCAN_US) : 0;
     l->due_us = now_us + (l->backoff_us ?: RESCAN_US);
-    return rc || l->enabled ? l->due_us - now_us : WORKER_NEVER;
+    return rc || l->enabled ? l->due_us - now_us : RECONCILE_NEVER;
 }
 
 static bool has_labels(struct client *client, const char *node_name)
@@ -102,9 +104,10 @@ struct hardware_labeler *hardware_labeler_start(struct client *client, const cha
     struct hardware_labeler *l = mem_alloc(sizeof(*l));
     *l = (struct hardware_labeler){
         .client = client, .node_name = node_name, .enabled = enabled, .missing = json_object()};
-    worker_init(&l->worker, pass, l);
-    l->worker.fd = enabled ? open_uevents() : -1;
-    worker_start(&l->worker, "hardware");
+    l->uevent_fd = enabled ? open_uevents() : -1;
+    l->reconciler = reconciler_new(&(struct reconciler_options){"hardware", client, .arg = l, .pass = pass});
+    reconciler_set_fd(l->reconciler, l->uevent_fd);
+    reconciler_wake(l->reconciler);
     return l;
 }
 
@@ -112,10 +115,9 @@ void hardware_labeler_stop(struct hardware_labeler *labeler)
 {
     if (!labeler)
         return;
-    worker_stop(&labeler->worker);
-    if (labeler->worker.fd >= 0)
-        close(labeler->worker.fd);
-    worker_free(&labeler->worker);
+    reconciler_free(labeler->reconciler);
+    if (labeler->uevent_fd >= 0)
+        close(labeler->uevent_fd);
     json_decref(labeler->missing);
     free(labeler);
 }

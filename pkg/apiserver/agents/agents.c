@@ -24,18 +24,19 @@ static void on_members(void *arg)
 {
     struct agents *a = arg;
     a->members_changed = true;
-    worker_wake(&a->worker);
+    reconciler_wake(a->reconciler);
 }
 
-static void start_worker(struct agents *a)
+static void start_reconciler(struct agents *a)
 {
     static const char *const groups[] = {"system:masters", "system:authenticated"};
     a->client = api_local_client(a->server, "system:apiserver", groups, 2);
     api_local_client_take_turns(a->client);
     a->members_changed = true;
-    worker_init(&a->worker, agents__reconcile, a);
-    client_on_members(a->client, on_members, a);
-    worker_start(&a->worker, "agents");
+    a->reconciler = reconciler_new(&(struct reconciler_options){"agents", a->client, .arg = a,
+                                                                .pass = agents__reconcile, .resident = true});
+    reconciler_follow_members(a->reconciler, on_members);
+    reconciler_wake(a->reconciler);
 }
 
 /* Takes node, which is NULL for one that is gone. Returns whether the route to it may have changed. */
@@ -83,7 +84,7 @@ static void on_node(void *arg, enum client_event event, const json_t *node)
     if (node && !strcmp(kube_name(node), a->server->node_name))
         note_own_node(a, node);
     if (agent && !a->client)
-        start_worker(a);
+        start_reconciler(a);
     if (!node || !a->client)
         return;
     json_t *kept = agent && event != CLIENT_DELETED && !kube_deleting(node) ? metadata_of(node) : NULL;
@@ -92,7 +93,7 @@ static void on_node(void *arg, enum client_event event, const json_t *node)
     pthread_mutex_unlock(&a->lock);
     if (!agent) /* a server's URL and its metered mark come from its Node */
         a->members_changed = true;
-    worker_wake(&a->worker);
+    reconciler_wake(a->reconciler);
     pthread_rwlock_rdlock(&a->listener_lock);
     if (rerouted && a->listener.routes_changed)
         a->listener.routes_changed(a->listener.arg);
@@ -150,7 +151,7 @@ void agents_stop(struct agents *a)
         client_watch_stop(a->watch);
     if (!a->client)
         return;
-    worker_stop(&a->worker);
+    reconciler_stop(a->reconciler);
     pthread_mutex_lock(&a->lock);
     a->accepts = false;
     for (struct agent_session *s = a->sessions; s; s = s->next)
@@ -158,8 +159,8 @@ void agents_stop(struct agents *a)
     while (a->threads)
         pthread_cond_wait(&a->ended, &a->lock);
     pthread_mutex_unlock(&a->lock);
+    reconciler_free(a->reconciler);
     api_local_client_free(a->client);
-    worker_free(&a->worker);
 }
 
 void agents_free(struct agents *a)

@@ -3,8 +3,8 @@
 #define KATENA_AGENTS_INTERNAL_H
 
 #include "agents/agents.h"
-#include "base/worker.h"
 #include "mux/mux.h"
+#include "reconcile/reconciler.h"
 
 #include <semaphore.h>
 
@@ -49,8 +49,8 @@ struct agents {
     struct agents_options options;
     struct rate_limit *requests, *renewals;
     struct client_watch *watch;
-    struct client *client; /* has all rights. It and the worker exist from the first agent on */
-    struct worker worker;
+    struct client *client; /* has all rights. It and the reconciler exist from the first agent on */
+    struct reconciler *reconciler;
     atomic_bool members_changed;
 
     pthread_mutex_t lock;

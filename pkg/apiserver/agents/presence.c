@@ -35,7 +35,7 @@ void agents__confirm(struct agent_session *s)
     if (is_recorded(s) || (s->claimed_us && clock_mono_us() < s->claimed_us + RECLAIM_US))
         return;
     s->claims = true;
-    worker_wake(&s->agents->worker);
+    reconciler_wake(s->agents->reconciler);
 }
 
 void agents_check_clocks(struct agents *a)
@@ -163,5 +163,5 @@ int64_t agents__reconcile(void *agents)
     pthread_mutex_unlock(&a->lock);
     if (json_object_size(patches))
         write_patches(a, patches);
-    return pending ? LOOK_US : WORKER_NEVER;
+    return pending ? LOOK_US : RECONCILE_NEVER;
 }

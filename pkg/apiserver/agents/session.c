@@ -143,7 +143,7 @@ static void note_host_clock(struct agent_session *s, const json_t *clock)
         snprintf(text, sizeof(text), "%+lld",
                  fabs((double)ahead_s - (double)recorded_s) < AGENT_CLOCK_WRONG_S ? recorded_s : ahead_s);
     if (strcmp(text, s->clock) != 0)
-        worker_wake(&s->agents->worker); /* which polls until the value is recorded */
+        reconciler_wake(s->agents->reconciler); /* which polls until the value is recorded */
     memcpy(s->clock, text, sizeof(text));
 }
 
@@ -244,7 +244,7 @@ static void *session_main(void *arg)
     pthread_mutex_lock(&a->lock);
     s->greeted = false;
     pthread_mutex_unlock(&a->lock);
-    worker_wake(&a->worker);
+    reconciler_wake(a->reconciler);
     agents__unsubscribe(s, NULL);
     mux_await_streams(s->mux); /* until then it counts for SESSIONS_MAX */
     pthread_mutex_lock(&a->lock);

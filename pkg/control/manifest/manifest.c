@@ -22,6 +22,7 @@
 #include "manifest/plan.h"
 #include "pack/flow.h"
 #include "quarantine/quarantine.h"
+#include "reconcile/reconciler.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -44,7 +45,8 @@ struct manifests {
     struct client *client;
     char *dir, *node;
     atomic_bool wants_review, wants_review_now;
-    struct worker worker;          /* its fd is inotify's; all below is its thread's */
+    int inotify_fd;
+    struct reconciler *reconciler; /* all below is its own */
     struct event_recorder *events; /* made when there is something to tell */
     json_t *files;                 /* name: {"stamp", "left": objects, "lost", "told": {message: true}} */
     int64_t retry_us, review_at_us, quiet_at_us;
@@ -277,7 +279,7 @@ static void apply_left(struct manifests *m, const char *name, json_t *file)
     struct err err;
     if (!json_array_size(left))
         return;
-    for (size_t i = 0; i < json_array_size(left) && !m->worker.stopping;) {
+    for (size_t i = 0; i < json_array_size(left) && !*reconciler_stopping(m->reconciler);) {
         const json_t *object = json_array_get(left, i);
         bool lost = false;
         int rc = is_disabled(m, name) ? withdraw(m, name, object, &err) : apply(m, object, &lost, &err);
@@ -327,7 +329,7 @@ static void review_file(struct manifests *m, const struct manifest_entry *entry,
     struct err err;
     json_auto_t *objects = manifest_read(entry, m->node, &err);
     json_int_t lost = 0;
-    for (size_t i = 0; i < json_array_size(objects) && !m->worker.stopping; i++) {
+    for (size_t i = 0; i < json_array_size(objects) && !*reconciler_stopping(m->reconciler); i++) {
         json_t *object = json_array_get(objects, i);
         comparison_auto struct comparison c = {0};
         if (compare(&c, m, object, &err) || is_left(file, object))
@@ -393,12 +395,12 @@ static bool visit(void *arg, const struct manifest_entry *entry)
 {
     struct manifests *m = arg;
     if (entry->st)
-        inotify_add_watch(m->worker.fd, entry->path, CHANGES);
+        inotify_add_watch(m->inotify_fd, entry->path, CHANGES);
     if (!entry->st)
         visit_skipped(m, entry);
     else if (S_ISREG(entry->st->st_mode))
         visit_manifest(m, entry);
-    return !m->worker.stopping;
+    return !*reconciler_stopping(m->reconciler);
 }
 
 /* Returns whether a manifest has changed or gone. */
@@ -440,7 +442,7 @@ static int serve_review(void *arg, const json_t *question, struct sink answer, s
     (void)answer;
     (void)err;
     m->wants_review_now = true;
-    worker_wake(&m->worker);
+    reconciler_wake(m->reconciler);
     return 0;
 }
 
@@ -451,7 +453,7 @@ static void request_reviews(struct manifests *m)
     json_auto_t *question = json_object();
     struct err err;
     m->wants_review_now = true;
-    for (size_t i = 0; i < json_array_size(servers) && !m->worker.stopping; i++)
+    for (size_t i = 0; i < json_array_size(servers) && !*reconciler_stopping(m->reconciler); i++)
         peer_rpc_ask_json(m->options.rpc, json_string_value(json_array_get(servers, i)), REVIEW_SERVICE,
                           question, RPC_PATIENCE_S, NULL, &err);
 }
@@ -462,14 +464,13 @@ static int64_t run_pass(void *arg)
 {
     struct manifests *m = arg;
     char notices[4096];
-    if (m->worker.fd >= 0 && read(m->worker.fd, notices, sizeof(notices)) > 0)
+    if (m->inotify_fd >= 0 && read(m->inotify_fd, notices, sizeof(notices)) > 0)
         m->quiet_at_us = clock_mono_us() + QUIET_US;
     int64_t now_us = clock_mono_us();
     if (now_us < m->quiet_at_us)
         return m->quiet_at_us - now_us;
     bool review_is_due = m->review_at_us && m->review_at_us <= now_us;
     m->reviews = atomic_exchange(&m->wants_review_now, false) || review_is_due;
-    merge_gate_await(m->client, GATE_ALL, &m->worker.stopping);
     if (walk(m))
         request_reviews(m);
     now_us = clock_mono_us();
@@ -487,7 +488,7 @@ static void on_members(void *arg)
 {
     struct manifests *m = arg;
     m->wants_review = true;
-    worker_wake(&m->worker);
+    reconciler_wake(m->reconciler);
 }
 
 struct manifests *manifests_start(const struct manifests_options *options)
@@ -499,15 +500,17 @@ struct manifests *manifests_start(const struct manifests_options *options)
     m->node = mem_strdup(options->node_name);
     if (mkdir(m->dir, 0700) != 0 && errno != EEXIST)
         log_warn("manifests", "cannot create %s: %s", m->dir, strerror(errno));
-    worker_init(&m->worker, run_pass, m);
-    m->worker.fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-    inotify_add_watch(m->worker.fd, options->data_dir, IN_CREATE | IN_MOVED_TO); /* for a new folder */
-    client_on_members(m->client, on_members, m);
+    m->reconciler = reconciler_new(
+        &(struct reconciler_options){"manifests", m->client, .arg = m, .pass = run_pass, .gate = GATE_ALL});
+    m->inotify_fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+    inotify_add_watch(m->inotify_fd, options->data_dir, IN_CREATE | IN_MOVED_TO); /* for a new folder */
+    reconciler_set_fd(m->reconciler, m->inotify_fd);
+    reconciler_follow_members(m->reconciler, on_members);
     if (options->rpc) {
         peer_rpc_serve(options->rpc, INDEX_SERVICE, serve_index, m);
         peer_rpc_serve(options->rpc, REVIEW_SERVICE, serve_review, m);
     }
-    worker_start(&m->worker, "manifests");
+    reconciler_wake(m->reconciler);
     return m;
 }
 
@@ -515,15 +518,13 @@ void manifests_stop(struct manifests *m)
 {
     if (!m)
         return;
-    client_on_members(m->client, NULL, NULL);
     if (m->options.rpc) {
         peer_rpc_withdraw(m->options.rpc, INDEX_SERVICE);
         peer_rpc_withdraw(m->options.rpc, REVIEW_SERVICE);
     }
-    worker_stop(&m->worker);
-    if (m->worker.fd >= 0)
-        close(m->worker.fd);
-    worker_free(&m->worker);
+    reconciler_free(m->reconciler);
+    if (m->inotify_fd >= 0)
+        close(m->inotify_fd);
     if (m->events)
         event_recorder_free(m->events);
     json_decref(m->files);

@@ -102,7 +102,7 @@ static int64_t supervise(void *arg)
     if (client_list(e->options.client, &extdns_zones, NULL, NULL, NULL, &zones, &err))
         return ZONE_RETRY_US;
     for (size_t i = e->count; i-- > 0;) {
-        worker_wake(&e->workers[i]->worker);
+        reconciler_wake(e->workers[i]->reconciler);
         if (e->workers[i]->done) {
             zone_worker_stop(e->workers[i]);
             e->workers[i] = e->workers[--e->count];

@@ -4,7 +4,6 @@
 #ifndef KATENA_EXTDNS_ZONE_INTERNAL_H
 #define KATENA_EXTDNS_ZONE_INTERNAL_H
 
-#include "base/worker.h"
 #include "extdns/extdns.h"
 #include "extdns/publisher.h"
 #include "extdns/status_plan.h"
@@ -18,7 +17,8 @@ extern const struct client_resource extdns_ingresses;
 struct zone_worker {
     const struct extdns_options *options;
     char *name;
-    struct worker worker;
+    struct reconciler *reconciler;
+    char *queue_name; /* of that */
     struct reconciler *supervisor;
     atomic_bool done;      /* the DNSZone is gone; the supervisor reads it */
     struct client *client; /* writes as the controller's account */

@@ -125,7 +125,7 @@ void zone_write_events(struct zone_worker *z, const json_t *warnings)
     json_auto_t *counts = json_object();
     json_t *recorded = json_object();
     struct err err;
-    for (size_t i = 0; i < json_array_size(warnings) && !z->worker.stopping; i++) {
+    for (size_t i = 0; i < json_array_size(warnings) && !*reconciler_stopping(z->reconciler); i++) {
         json_auto_t *event = event_of(json_array_get(warnings, i));
         const char *namespace = kube_namespace(event), *name = kube_name(event);
         int64_t count = json_int_or(0, counts, namespace);

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/worker.h"
 #include "client/kube.h"
 #include "client/partition.h"
 #include "codec/json.h"
@@ -148,7 +149,7 @@ static void reconcile(struct zone_worker *z, struct zone_pass *pass)
     bool check = clock_mono_us() >= z->check_us;
     struct err failure, err;
     int rc = zone_sync(z, pass, check, &failure);
-    if (z->worker.stopping)
+    if (*reconciler_stopping(z->reconciler))
         return;
     if (rc == ERR_UNAVAILABLE && !z->retry_us)
         log_warn("external-dns", "DNSZone %s: %s", z->name, failure.message);
@@ -175,7 +176,7 @@ static int64_t withdraw(struct zone_worker *z, struct zone_pass *pass)
     }
     z->done = true;
     reconciler_wake(z->supervisor);
-    return WORKER_NEVER;
+    return RECONCILE_NEVER;
 }
 
 /* Returns when the next pass is due. */
@@ -201,7 +202,7 @@ static int64_t run(struct zone_worker *z, struct zone_pass *pass)
         reconcile(z, pass);
     if (now_us >= z->search_us) {
         z->search_backoff_us = worker_backoff(z->search_backoff_us, ZONE_RETRY_US, BACKOFF_MAX_US);
-        z->search_us = zone_find_members(z, pass) ? clock_mono_us() + z->search_backoff_us : WORKER_NEVER;
+        z->search_us = zone_find_members(z, pass) ? clock_mono_us() + z->search_backoff_us : RECONCILE_NEVER;
     }
     int64_t due_us = MIN(z->check_us, z->search_us);
     if (z->unfinished)
@@ -212,17 +213,17 @@ static int64_t run(struct zone_worker *z, struct zone_pass *pass)
 static int64_t pass_once(void *arg)
 {
     struct zone_worker *z = arg;
-    struct zone_pass pass = {.publisher = {.server = {.fd = -1, .stop_fd = z->worker.stop_fd},
+    struct zone_pass pass = {.publisher = {.server = {.fd = -1, .stop_fd = reconciler_stop_fd(z->reconciler)},
                                            .client = z->client,
                                            .strangers = json_object()},
                              .warnings = json_array()};
-    int64_t due_us = z->done ? WORKER_NEVER : run(z, &pass);
+    int64_t due_us = z->done ? RECONCILE_NEVER : run(z, &pass);
     name_server_close(&pass.publisher.server);
     json_decref(pass.publisher.view.requests);
     json_decref(pass.publisher.strangers);
     json_decref(pass.zones);
     json_decref(pass.warnings);
-    return due_us == WORKER_NEVER ? WORKER_NEVER : due_us - clock_mono_us();
+    return reconcile_until(due_us);
 }
 
 /* ---- start and stop ---- */
@@ -256,15 +257,17 @@ struct zone_worker *zone_worker_start(const struct extdns_options *options, cons
     z->conflicts = json_object();
     z->flapping = json_object();
     z->heartbeats = json_object();
-    worker_init(&z->worker, pass_once, z);
-    worker_start(&z->worker, "dns-zone");
+    z->queue_name = mem_printf("dns-zone-%s", name);
+    z->reconciler =
+        reconciler_new(&(struct reconciler_options){z->queue_name, z->client, .arg = z, .pass = pass_once});
+    reconciler_wake(z->reconciler);
     return z;
 }
 
 void zone_worker_stop(struct zone_worker *z)
 {
-    worker_stop(&z->worker);
-    worker_free(&z->worker);
+    reconciler_free(z->reconciler);
+    free(z->queue_name);
     json_t *const values[] = {z->addresses, z->zone,     z->members,    z->settings, z->requests, z->warnings,
                               z->soa,       z->results,  z->index,      z->recorded, z->recheck,  z->deferred,
                               z->conflicts, z->flapping, z->heartbeats, z->side,     z->roster,   z->silent};

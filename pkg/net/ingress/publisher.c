@@ -31,12 +31,11 @@ struct publisher {
     char *node;
     bool on_agent;
     struct reconciler *planner;
-    bool started; /* the planner's */
     pthread_mutex_t lock;
     struct publication *current;   /* under lock: from its submission until it has been written */
     bool missed;                   /* under lock: a plan has been made meanwhile */
     bool failed, has_published;    /* under lock: of the last one */
-    struct worker worker;          /* all below is its thread's */
+    struct reconciler *writer;     /* all below is its own */
     struct acme *acme;             /* from the first order on that is this node's */
     struct event_recorder *events; /* made when there is something to report */
     json_t *carried;               /* of the last plan */
@@ -191,7 +190,8 @@ static void write_statuses(struct pass *p, json_t *addresses)
     const int64_t began_us = clock_mono_us();
     size_t count, done = 0;
     mem_auto const char **keys = json_sorted_keys(p->of->world.objects[INGRESS_INGRESSES], &count);
-    for (; done < count && clock_mono_us() - began_us < STATUSES_US && !p->pub->worker.stopping; done++)
+    for (; done < count && clock_mono_us() - began_us < STATUSES_US && !*reconciler_stopping(p->pub->writer);
+         done++)
         write_status(p, keys[((size_t)began_us + done) % count], addresses);
     p->failed |= done < count;
 }
@@ -309,7 +309,7 @@ static int64_t run_pass(void *arg)
     }
     if (wakes)
         reconciler_wake(pub->planner);
-    return p.failed ? pub->retry_us : WORKER_NEVER;
+    return p.failed ? pub->retry_us : RECONCILE_NEVER;
 }
 
 void publication_free(struct publication *publication)
@@ -329,6 +329,8 @@ struct publisher *publisher_new(const struct ingress_options *options, struct re
                               .planner = planner,
                               .gateways = json_object()};
     pthread_mutex_init(&pub->lock, NULL);
+    pub->writer = reconciler_new(
+        &(struct reconciler_options){"ingress-status", pub->client, .arg = pub, .pass = run_pass});
     return pub;
 }
 
@@ -347,13 +349,7 @@ void publisher_submit(struct publisher *publisher, const struct publication *pub
     publisher->current = mem_dup(publication, sizeof(*publication));
     publisher->missed = false;
     pthread_mutex_unlock(&publisher->lock);
-    if (publisher->started) {
-        worker_wake(&publisher->worker);
-        return;
-    }
-    publisher->started = true;
-    worker_init(&publisher->worker, run_pass, publisher);
-    worker_start(&publisher->worker, "ingress-status");
+    reconciler_wake(publisher->writer);
 }
 
 bool publisher_is_behind(struct publisher *publisher)
@@ -374,10 +370,7 @@ bool publisher_needs_plan(struct publisher *publisher)
 
 void publisher_free(struct publisher *publisher)
 {
-    if (publisher->started) {
-        worker_stop(&publisher->worker);
-        worker_free(&publisher->worker);
-    }
+    reconciler_free(publisher->writer);
     if (publisher->current)
         publication_free(publisher->current);
     free(publisher->current);

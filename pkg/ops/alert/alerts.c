@@ -7,13 +7,13 @@
 #include "base/deadline.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/worker.h"
 #include "client/kube.h"
 #include "client/merge_gate.h"
 #include "cluster/nodes.h"
 #include "codec/json.h"
 #include "diagnosis/diagnosis.h"
 #include "health/survey.h"
+#include "reconcile/reconciler.h"
 #include "request/local.h"
 
 #include <sys/param.h>
@@ -32,7 +32,7 @@ struct alerts {
     struct api_server *server;
     struct alert_options options;
     struct client *client;
-    struct worker worker;
+    struct reconciler *reconciler;
     json_t *since;            /* of alert_plan */
     json_t *unrecorded;       /* told, but not in the record yet: the disk may be full */
     json_t *explained;        /* the alerts that were due in the last pass, by id */
@@ -40,7 +40,7 @@ struct alerts {
     uint8_t head[TX_ID_SIZE]; /* … at this block … */
     int64_t judged_us;        /* … and time */
     bool starting;            /* some object was not well, and may become a trouble by its age */
-    int64_t look_us, retry_us;
+    int64_t look_us;
     struct outbox *outbox;
     struct deadline *deadline; /* for a pass that leaves nothing unsent, … */
     int64_t limit_us;          /* … this long after the last such one */
@@ -166,8 +166,7 @@ static int64_t pass(void *arg)
     bool failed = rc == ERR_UNAVAILABLE; /* what was rejected is not sent again, and costs nothing to offer */
     if (told && !failed)
         deadline_set(alerts->deadline, clock_mono_us() + alerts->limit_us);
-    alerts->retry_us = failed ? worker_backoff(alerts->retry_us, alerts->look_us, RETRY_MAX_US) : 0;
-    return alerts->retry_us ?: alerts->look_us;
+    return failed ? RECONCILE_FAILED : alerts->look_us;
 }
 
 struct alerts *alerts_start(struct api_server *server, const struct alert_options *options)
@@ -188,8 +187,10 @@ struct alerts *alerts_start(struct api_server *server, const struct alert_option
     alerts->deadline = deadline_new(ALERT_TASK, NULL, NULL, NULL);
     deadline_set(alerts->deadline, clock_mono_us() + alerts->limit_us);
     alerts->outbox = outbox_start(&alerts->options, api_node_name(server), alerts->look_us, alerts->limit_us);
-    worker_init(&alerts->worker, pass, alerts);
-    worker_start(&alerts->worker, "alerts");
+    alerts->reconciler = reconciler_new(&(struct reconciler_options){
+        "alerts", alerts->client, .arg = alerts, .pass = pass, .backoff_min_us = alerts->look_us,
+        .backoff_max_us = RETRY_MAX_US, .resident = true});
+    reconciler_wake(alerts->reconciler);
     return alerts;
 }
 
@@ -198,10 +199,9 @@ void alerts_stop(struct alerts *alerts)
     if (!alerts)
         return;
     outbox_interrupt(alerts->outbox);
-    worker_stop(&alerts->worker);
+    reconciler_free(alerts->reconciler);
     outbox_free(alerts->outbox);
     deadline_free(alerts->deadline);
-    worker_free(&alerts->worker);
     api_local_client_free(alerts->client);
     json_decref(alerts->since);
     json_decref(alerts->explained);

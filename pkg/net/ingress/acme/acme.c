@@ -5,7 +5,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/timefmt.h"
-#include "base/worker.h"
 #include "client/event.h"
 #include "client/kube.h"
 #include "client/merge_gate.h"
@@ -17,6 +16,7 @@
 #include "ingress/acme/record.h"
 #include "ingress/certificate.h"
 #include "ingress/settings.h"
+#include "reconcile/reconciler.h"
 
 #include <sys/param.h>
 
@@ -30,9 +30,8 @@
 struct acme {
     struct client *client;
     struct event_recorder *events;
-    struct worker worker;
-    int64_t retry_us;  /* the worker's */
-    json_t *unstored;  /* likewise: a Secret that was issued and could not be written yet */
+    struct reconciler *reconciler;
+    json_t *unstored;  /* the reconciler's: a Secret that was issued and could not be written yet */
     json_t *announced; /* likewise, by the key of an order: {"hosts", "time": since when they are wanted} */
     pthread_mutex_t lock;
     json_t *wanted; /* under lock: {"orders", "settings"}; replaced, never changed */
@@ -257,7 +256,8 @@ static json_t *issue(struct pass *p, const struct acme_account *account, const j
         err_wrap(err, "its Secret cannot be created");
         return NULL;
     }
-    if (acme_issue(account, json_at(order, "hosts"), key ?: "", &p->acme->worker.stopping, &chain, err))
+    if (acme_issue(account, json_at(order, "hosts"), key ?: "", reconciler_stopping(p->acme->reconciler),
+                   &chain, err))
         return NULL;
     set_data(secret, "tls.crt", buf_str(&chain));
     set_data(secret, "tls.key", key ?: "");
@@ -326,12 +326,11 @@ static int reconcile(struct pass *p)
 static int64_t run_pass(void *arg)
 {
     struct acme *acme = arg;
-    merge_gate_await(acme->client, GATE_LOCAL, &acme->worker.stopping);
     pthread_mutex_lock(&acme->lock);
     json_auto_t *wanted = json_deep_copy(acme->wanted);
     pthread_mutex_unlock(&acme->lock);
     if (!json_at(wanted, "orders") && !acme->unstored)
-        return WORKER_NEVER;
+        return RECONCILE_NEVER;
     const int64_t now_s = clock_wall_us() / SECOND_US;
     struct pass p = {
         acme,           json_at(wanted, "orders"),   json_at(wanted, "settings"), .failures = json_object(),
@@ -344,9 +343,8 @@ static int64_t run_pass(void *arg)
     json_decref(p.issued);
     if (rc && rc != ERR_CONFLICT && rc != ERR_EXISTS)
         log_warn("ingress", "ACME: %s", p.err.message);
-    acme->retry_us = rc ? worker_backoff(acme->retry_us, SECOND_US, RETRY_MAX_US) : 0;
     if (rc || !json_object_size(p.orders))
-        return acme->retry_us ?: WORKER_NEVER;
+        return rc ? RECONCILE_FAILED : RECONCILE_NEVER;
     return (p.next_s - now_s) * SECOND_US;
 }
 
@@ -356,8 +354,9 @@ struct acme *acme_start(struct client *client, const char *node)
     acme->client = client;
     acme->events = event_recorder_new(client, "ingress", node);
     pthread_mutex_init(&acme->lock, NULL);
-    worker_init(&acme->worker, run_pass, acme);
-    worker_start(&acme->worker, "ingress-acme");
+    acme->reconciler = reconciler_new(&(struct reconciler_options){
+        "ingress-acme", client, .arg = acme, .pass = run_pass, .gate = GATE_LOCAL,
+        .backoff_min_us = SECOND_US, .backoff_max_us = RETRY_MAX_US});
     return acme;
 }
 
@@ -369,7 +368,7 @@ void acme_update(struct acme *acme, const json_t *orders, const json_t *settings
     if (!json_equal(wanted, acme->wanted)) {
         json_decref(acme->wanted);
         acme->wanted = json_incref(wanted);
-        worker_wake(&acme->worker);
+        reconciler_wake(acme->reconciler);
     }
     pthread_mutex_unlock(&acme->lock);
 }
@@ -378,8 +377,7 @@ void acme_stop(struct acme *acme)
 {
     if (!acme)
         return;
-    worker_stop(&acme->worker);
-    worker_free(&acme->worker);
+    reconciler_free(acme->reconciler);
     event_recorder_free(acme->events);
     pthread_mutex_destroy(&acme->lock);
     json_decref(acme->wanted);
