@@ -1,6 +1,7 @@
 /* katena backup and katena restore. Both read the node's configuration, so a place is named once. */
 #include "backup.h"
 #include "commands.h"
+#include "host/host_system.h"
 #include "output.h"
 #include "progress.h"
 #include "server.h"
@@ -359,7 +360,7 @@ static char *own_name(const char *data_dir)
 {
     struct node_record record;
     char host[REGISTRY_NAME_MAX];
-    node_default_name(host);
+    host_node_name(host, sizeof(host));
     char *name = mem_strdup(
         node_record_load(&record, data_dir, &(struct err){0}) || !*record.name ? host : record.name);
     node_record_free(&record);

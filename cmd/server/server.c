@@ -2,6 +2,7 @@
 #include "server.h"
 
 #include "commands.h"
+#include "host/host_system.h"
 #include "output.h"
 #include "server_k3s.h"
 #include "server_options.h"
@@ -13,7 +14,7 @@
 #include "base/log.h"
 #include "base/mem_tune.h"
 #include "base/watchdog.h"
-#include "node/host_tuning.h"
+#include "kubelet/host_tuning.h"
 #include "quarantine/quarantine.h"
 
 #include <signal.h>
@@ -105,7 +106,7 @@ static struct ending await_end(struct node *node, const struct server_arguments 
         if (end.outcome == NODE_RUNS)
             log_info("server", "%s: stopping", end.next ? "reload requested" : strsignal(caught));
         end.with_host =
-            caught == SIGPWR || (caught == SIGTERM && end.outcome == NODE_RUNS && node_host_goes_down());
+            caught == SIGPWR || (caught == SIGTERM && end.outcome == NODE_RUNS && host_goes_down());
         return end;
     }
 }

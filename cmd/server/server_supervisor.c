@@ -4,6 +4,7 @@
  * so it can fork at any time, and every child has the configuration that was read at the start.
  */
 #include "base/child.h"
+#include "host/host_system.h"
 #include "output.h"
 #include "server.h"
 #include "server_options.h"
@@ -166,7 +167,7 @@ static void finish(struct supervisor *s, struct server_result result)
 static void obey_signal(struct supervisor *s)
 {
     const struct server_arguments *a = s->arguments;
-    bool with_host = s->signal == SIGPWR || (s->signal == SIGTERM && node_host_goes_down());
+    bool with_host = s->signal == SIGPWR || (s->signal == SIGTERM && host_goes_down());
     if (with_host && s->kubelet.pid) {
         s->done = true;
         kill(s->kubelet.pid, SIGNAL_HALT_PODS);

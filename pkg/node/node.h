@@ -155,8 +155,6 @@ void node_stop_for_next(struct node *node, struct node_options *next);
 /* As node_stop, for a host that is switched off or a node that was removed: pods end first, and their volumes
  * are unmounted. */
 void node_shut_down(struct node *node);
-/* Whether the process is a service of systemd, and that is switching the host off or booting it anew. */
-bool node_host_goes_down(void);
 
 /* Why `ended` was called. */
 enum node_outcome node_outcome(const struct node *node);

@@ -319,3 +319,13 @@ bool node_host_has_changed(const struct node *node)
     log_info("node", "the MTU of this host's interface is now %d: restarting, so that new pods get it", mtu);
     return true;
 }
+
+bool node_service_address(char out[NODE_ADDRESS_MAX], const char *cidr, uint32_t number)
+{
+    struct ip_pair networks;
+    if (!ip_pair_parse_networks(&networks, cidr))
+        return false;
+    int bits = ip_family_bits(networks.items[0].family);
+    const struct ip address = ip_part(&networks.items[0], bits, number);
+    return number < ip_part_count(&networks.items[0], bits) - 1 && ip_print(out, &address);
+}

@@ -9,6 +9,7 @@
 #include "blockstore/blockstore.h"
 #include "blockstore/dir.h"
 #include "helpers/network.h"
+#include "host/host_system.h"
 #include "katena_version.h"
 #include "ledger/ledger.h"
 #include "ledger/node_key.h"
@@ -104,7 +105,7 @@ int node_resolve_name(struct node *node, struct err *err)
     if (given || *known)
         snprintf(node->name, sizeof(node->name), "%s", given ? given : known);
     else
-        node_default_name(node->name);
+        host_node_name(node->name, sizeof(node->name));
     int label = (int)strcspn(node->name, ".");
     if (label <= LABEL_MAX && !(node->options.disabled & NODE_MULTICAST))
         snprintf(node->local_name, sizeof(node->local_name), "%.*s.local", label, node->name);

@@ -43,9 +43,6 @@ struct node_record {
     size_t peer_count;
 };
 
-/* The host name in lower case, without what a node name may not hold: the name of a node that has none. */
-void node_default_name(char out[REGISTRY_NAME_MAX]);
-
 /* A data directory without a record gives an empty one. */
 int node_record_load(struct node_record *out, const char *data_dir, struct err *err);
 /* Durable; writes nothing when the file says this already. */

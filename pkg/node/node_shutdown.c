@@ -2,11 +2,9 @@
 #include "node/node_internal.h"
 
 #include "base/clock.h"
-#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mounts.h"
-#include "base/subprocess.h"
 #include "cri/external.h"
 #include "cri/runtime.h"
 #include "ingress/ingress.h"
@@ -25,31 +23,6 @@
 
 #define HANDOVER_US INT64_C(15000000) /* for mirrored volumes */
 #define GRACE_US 75000000             /* systemd waits for 90 s */
-#define ASK_US 5000000
-
-static bool openrc_goes_down(void)
-{
-    buf_auto struct buf runlevel = BUF_INIT;
-    return !file_read(&runlevel, "/run/openrc/softlevel", NULL) && !strcmp(buf_str(&runlevel), "shutdown");
-}
-
-/* Init systems end a service in the same way for a restart and for the power button, so they have to be
- * asked. */
-bool node_host_goes_down(void)
-{
-    if (openrc_goes_down())
-        return true;
-    buf_auto struct buf state = BUF_INIT;
-    mem_auto char *systemctl = getenv("INVOCATION_ID") ? subprocess_find("systemctl") : NULL;
-    const char *const argv[] = {systemctl, "show", "--property=SystemState", "--value", NULL};
-    struct err err;
-    if (systemctl &&
-        subprocess_run(&(struct subprocess_call){.argv = argv, .timeout_us = ASK_US}, &state, &err))
-        log_warn("node",
-                 "systemd does not report whether the host is shutting down, so pods keep running: %s",
-                 err.message);
-    return !strcmp(buf_str(&state), "stopping\n");
-}
 
 /* The storage path may have other mounts, too. */
 static bool is_volume(const char *point, const char *relative)

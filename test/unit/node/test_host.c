@@ -2,6 +2,7 @@
 #include "unit.h"
 
 #include "base/mem.h"
+#include "host/host_system.h"
 #include "host/pod_bridge.h"
 #include "node/node_internal.h"
 
@@ -69,7 +70,7 @@ static void the_default_name_is_a_node_name(void **state)
 {
     (void)state;
     char name[NODE_NAME_MAX];
-    node_default_name(name);
+    host_node_name(name, sizeof(name));
     assert_true(strlen(name) > 0);
     assert_int_equal(strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-."), strlen(name));
 }

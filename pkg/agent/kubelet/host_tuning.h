@@ -2,8 +2,8 @@
  * The host settings that a node with pods applies, as Kubernetes' kubelet does (docs/internals/kubelet.md).
  * Failures are only logged: a node also runs without these settings.
  */
-#ifndef KATENA_NODE_HOST_TUNING_H
-#define KATENA_NODE_HOST_TUNING_H
+#ifndef KATENA_KUBELET_HOST_TUNING_H
+#define KATENA_KUBELET_HOST_TUNING_H
 
 #include <stdbool.h>
 

@@ -5,7 +5,7 @@
 #include "scratch.h"
 
 #include "base/file.h"
-#include "node/host_tuning.h"
+#include "kubelet/host_tuning.h"
 
 #include <sched.h>
 #include <sys/wait.h>

@@ -1,5 +1,5 @@
 /* See host_tuning.h. */
-#include "node/host_tuning.h"
+#include "kubelet/host_tuning.h"
 
 #include "base/file.h"
 #include "base/log.h"
