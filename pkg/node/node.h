@@ -39,7 +39,7 @@ enum node_part {
     NODE_MULTICAST = 1 << 9,        /* calls for lost nodes on its links, and answers for NODE.local */
     NODE_TUNNEL = 1 << 10,          /* carries what goes between nodes that are no neighbours */
     NODE_SERVICE_PROXY = 1 << 11,   /* forwards the addresses of Services */
-    NODE_SCHEDULER = 1 << 12,       /* see node_scheduler.h */
+    NODE_SCHEDULER = 1 << 12,       /* see scheduler/component.h */
     NODE_GRAPHS = 1 << 13,          /* keeps a day of resource usage */
     NODE_HARDWARE_LABELS = 1 << 14, /* has no name: an agent needs a permission for it */
 };
