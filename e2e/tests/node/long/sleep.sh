@@ -11,7 +11,7 @@ clock_ahead() {
 }
 printf '#!/bin/sh\nCLOCK_AHEAD=%q LD_PRELOAD=%q exec %q "$@"\n' "$PWD/ahead" "$PWD/clock.so" "$KATENA" >katena
 chmod +x katena
-NET_OPTIONS=()
+NET_OPTIONS=(--kube-apiserver-arg service-account-extend-token-expiration=false) # or a token would last a year
 NET_PROGRAMS[1]=$PWD/katena
 net_begin 1
 net_node_prepare 1
