@@ -24,11 +24,12 @@ first_node() { if [[ $1 = agent-* ]]; then echo 3; else echo 2; fi; }
 # ---- the application ----
 
 # manifests WORKLOAD: a request with a query appends it as a row, and each gets all rows.
+# A row is synced, because a partition that lasts long enough makes a mirrored volume fail over.
 manifests() {
     # shellcheck disable=SC2016 # the container's
     local script='mkdir -p /www/cgi-bin; cd /www
         echo "#!/bin/sh
-        [ -z \"\$QUERY_STRING\" ] || echo \$QUERY_STRING >>/data/rows; echo; cat /data/rows" >cgi-bin/rows
+        [ -z \"\$QUERY_STRING\" ] || { echo \$QUERY_STRING >>/data/rows; sync /data/rows; }; echo; cat /data/rows" >cgi-bin/rows
         chmod +x cgi-bin/rows; trap exit TERM; httpd -f -p 8080 & wait'
     jq -n --arg name "$1" --arg node "node$(first_node "$1")" --arg script "$script" '{apiVersion: "v1", kind: "List", items: [
         {apiVersion: "v1", kind: "PersistentVolumeClaim", spec: {accessModes: ["ReadWriteOnce"], resources: {requests: {storage: "100Mi"}},
