@@ -18,6 +18,8 @@
 #include "replication/replication.h"
 #include "mirror/drbd.h"
 
+#include <stdio.h>
+
 #define OPEN_FILES 16384 /* each log that is followed takes three */
 
 /* The address at which other nodes reach this one's API. */
@@ -46,6 +48,15 @@ static json_t *declared_features(const struct node *node)
     return json_pack("[s* s* s* s*]", copies ? NEEDS_COPIES : NULL, mirrors ? NEEDS_MIRRORS : NULL,
                      mirrors ? NEEDS_EXT4_MIRRORS : NULL,
                      copies && node->agent && node->agent->has_features ? NEEDS_OWN_COPIES : NULL);
+}
+
+static struct own_ports own_ports_of(const struct node *node)
+{
+    const struct node_options *o = &node->options;
+    struct own_ports own = {
+        {.api = o->port, .peers = node->agent ? 0 : o->peer_port, .kubelet = o->kubelet_port}, ""};
+    snprintf(own.address, sizeof(own.address), "%s", o->bind_address);
+    return own;
 }
 
 static int guard_pod(void *proxy, const json_t *pod, const char *addresses, struct err *err)
@@ -111,6 +122,7 @@ int node_start_kubelet(struct node *node, struct err *err)
         .pod_cidr = node->pod_cidr,
         .api_endpoint = reached_at,
         .daemon_port = node->agent ? node->options.kubelet_port : node->options.port,
+        .own_ports = own_ports_of(node),
         .plugin_dir = node->options.plugin_dir,
         .host_log_dir = node->options.host_log_dir,
         .sandbox_image = node->containerd ? CONTAINERD_PAUSE_IMAGE : NULL,

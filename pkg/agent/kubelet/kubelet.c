@@ -389,6 +389,7 @@ static struct kubelet *kubelet_new(const struct kubelet_options *options)
     k->settings = options->settings;
     k->guard = options->guard;
     k->daemon_port = options->daemon_port;
+    k->own_ports = options->own_ports;
     k->features = json_deep_copy(options->features);
     k->pod_cidr = mem_strdup(options->pod_cidr);
     k->api_endpoint = mem_strdup(options->api_endpoint);

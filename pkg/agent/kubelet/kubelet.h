@@ -10,6 +10,7 @@
 
 #include "base/err.h"
 #include "client/client.h"
+#include "kubelet/container/own_ports.h"
 #include "kubelet/node/registration.h"
 #include "kubelet/settings.h"
 
@@ -56,6 +57,7 @@ struct kubelet_options {
     struct peer_rpc *neighbours;
     const char *api_endpoint; /* "HOST:PORT" by which other nodes reach this one's API; NULL: not told */
     int daemon_port;          /* at which scrapers find the kubelet API; 0: none */
+    struct own_ports own_ports;
     const char
         *unsafe_sysctls;     /* that pods may set, as NEEDS_SYSCTLS of helpers/node_features.h; NULL: none */
     bool selinux;            /* the runtime gives labels to containers */

@@ -281,7 +281,7 @@ static int create_sandbox(struct kubelet_pod *pod, const json_t *object)
                      "Pod sandbox changed, it will be killed and re-created.");
         pod_stop_sandbox(k, pod->sandbox_id, NULL);
     }
-    int rc = pod_kernel_hostname(&hostname, object, &err);
+    int rc = pod_kernel_hostname(&hostname, object, &err) ?: own_ports_check(&k->own_ports, object, &err);
     if (rc == 0)
         rc = choose_handler(pod, object, &handler, &err);
     if (rc == 0)

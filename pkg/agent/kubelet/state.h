@@ -19,6 +19,7 @@
 #include "cri/encrypted_env.h"
 #include "cri/runtime.h"
 #include "helpers/node_features.h"
+#include "kubelet/container/own_ports.h"
 #include "kubelet/eviction/pressure_plan.h"
 #include "kubelet/kubelet.h"
 #include "kubelet/pod_plan.h"
@@ -262,6 +263,7 @@ struct kubelet {
     char *data_dir, *node_name, *node_address, *pod_cidr, *api_endpoint;
     char *node_addresses, *external_addresses; /* with a comma; node_address is the first */
     int daemon_port;
+    struct own_ports own_ports;
     json_t *features; /* as in kubelet_options */
     json_t *annotations;
     bool agent, own_containerd; /* see kubelet.h */
