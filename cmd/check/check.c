@@ -251,7 +251,9 @@ static void check_running_node(struct check *c)
     json_array_foreach(json_at(result, "hops"), i, hop)
     {
         if (json_bool_at(hop, "ok"))
-            tell(c, true, WANTED, NULL, "pods reach %s", json_str_or_empty(hop, "name"));
+            tell(c, true, WANTED, NULL, "%s %s",
+                 json_bool_at(hop, "fromHost") ? "the host reaches" : "pods reach",
+                 json_str_or_empty(hop, "name"));
     }
     if (json_str(result, "message"))
         tell(c, false, WANTED, json_str(result, "message"), "the node's network has a fault");

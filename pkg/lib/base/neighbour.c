@@ -24,7 +24,18 @@ static bool is_direct(const struct message *answer)
            (answer->route.rtm_dst_len > 0 && answer->route.rtm_table == RT_TABLE_MAIN);
 }
 
-static bool ask_kernel(struct message *m, const struct ip *to, unsigned flags)
+static void add_source(struct message *m, const struct ip *from)
+{
+    size_t size = (size_t)from->bits / 8;
+    const struct rtattr attribute = {(unsigned short)RTA_LENGTH(size), RTA_SRC};
+    memcpy(m->rest + size, &attribute, sizeof(attribute));
+    memcpy(m->rest + size + sizeof(attribute), from->bytes, size);
+    m->route.rtm_src_len = (unsigned char)from->bits;
+    m->head.nlmsg_len += attribute.rta_len;
+}
+
+/* from may be NULL. */
+static bool ask_kernel(struct message *m, const struct ip *from, const struct ip *to, unsigned flags)
 {
     size_t size = (size_t)to->bits / 8;
     *m = (struct message){.head = {.nlmsg_len = (uint32_t)(offsetof(struct message, rest) + size),
@@ -35,6 +46,8 @@ static bool ask_kernel(struct message *m, const struct ip *to, unsigned flags)
                                     .rtm_flags = flags},
                           .first = {(unsigned short)RTA_LENGTH(size), RTA_DST}};
     memcpy(m->rest, to->bytes, sizeof(to->bytes));
+    if (from)
+        add_source(m, from);
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
     if (fd < 0)
         return false;
@@ -47,15 +60,20 @@ bool neighbour_at(const char *address)
 {
     struct ip ip;
     struct message m;
-    return ip_parse(&ip, address) && ask_kernel(&m, &ip, RTM_F_FIB_MATCH | RTM_F_LOOKUP_TABLE) &&
+    return ip_parse(&ip, address) && ask_kernel(&m, NULL, &ip, RTM_F_FIB_MATCH | RTM_F_LOOKUP_TABLE) &&
            is_direct(&m);
 }
 
 bool neighbour_route(struct ip_route *out, const struct ip *to)
 {
+    return neighbour_route_from(out, NULL, to);
+}
+
+bool neighbour_route_from(struct ip_route *out, const struct ip *from, const struct ip *to)
+{
     struct message m;
     *out = (struct ip_route){0};
-    if (!ask_kernel(&m, to, 0))
+    if (!ask_kernel(&m, from, to, 0))
         return false;
     int left = (int)RTM_PAYLOAD(&m.head);
     for (const struct rtattr *a = RTM_RTA(NLMSG_DATA(&m)); RTA_OK(a, left); a = RTA_NEXT(a, left)) {

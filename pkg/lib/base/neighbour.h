@@ -21,5 +21,7 @@ struct ip_route {
 };
 /* The way that a packet to this address would take. False: there is none. */
 bool neighbour_route(struct ip_route *out, const struct ip *to);
+/* The same for a packet from an address of this host, which routing rules may treat differently. */
+bool neighbour_route_from(struct ip_route *out, const struct ip *from, const struct ip *to);
 
 #endif

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/ports.h"
 #include "codec/json.h"
+#include "host/pod_bridge.h"
 
 #include <string.h>
 
@@ -11,6 +12,7 @@
 #define NODES_ON_REQUEST_MAX 16
 #define PODS_PER_NODE_MAX 3
 #define HOST_PORTS_MAX 2
+#define DISCARD_PORT 9
 
 static const json_t *own_node(const struct hops_view *v)
 {
@@ -91,8 +93,23 @@ static void add_api(json_t *hops, const struct hops_view *v)
     int port = (int)json_int_or(0, json_array_get(json_at(service, "ports"), 0), "port");
     json_auto_t *endpoints = endpoints_of(v->model, PROXY_MODEL_API);
     bool is_local = v->options->api_port && !v->model->api_unready;
-    if (ip && port && json_array_size(endpoints) && (is_local || may_reach_servers(v)))
-        add_hop(hops, "listener", "the API's Service", ip, port);
+    if (!ip || !port || !json_array_size(endpoints) || !(is_local || may_reach_servers(v)))
+        return;
+    add_hop(hops, "listener", "the API's Service", ip, port);
+    json_object_set_new(add_hop(hops, "listener", "the API's Service", ip, port), "fromHost", json_true());
+}
+
+/* The way of the kubelet's probes and of the ingress. The test pod resets the connection. */
+static void add_own_pods(json_t *hops, const struct hops_view *v)
+{
+    struct ip_pair networks;
+    char text[IP_TEXT_MAX];
+    ip_pair_parse_networks(&networks, v->options->pod_cidr);
+    for (size_t i = 0; i < networks.count; i++) {
+        const struct ip spare = pod_bridge_spare_address(&networks.items[i]);
+        json_object_set_new(add_hop(hops, "host", "its pods", ip_print(text, &spare), DISCARD_PORT),
+                            "fromHost", json_true());
+    }
 }
 
 /* ---- pods of other nodes ---- */
@@ -232,5 +249,6 @@ json_t *hops_plan(const struct hops_view *view)
     add_remote_pods(hops, view);
     add_host_ports(hops, view);
     add_ingress(hops, view);
+    add_own_pods(hops, view);
     return hops;
 }

@@ -15,8 +15,9 @@ struct hops_view {
     bool on_request;          /* then it tries more nodes, and uses metered links */
 };
 
-/* A new array of {name, kind, targets: [{ip, port}], control: {ip, port}}. A hop works if one of its targets
- * answers. One with a control counts only if that accepts a connection. The kinds:
+/* A new array of {name, kind, fromHost, targets: [{ip, port}], control: {ip, port}}. A hop begins at the test
+ * pod, unless it has fromHost. It works if one of its targets answers. One with a control counts only if that
+ * accepts a connection. The kinds:
  *
  *     dns        any answer to a query
  *     listener   a TCP connection is accepted

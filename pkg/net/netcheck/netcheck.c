@@ -81,6 +81,7 @@ static json_t *run_test(struct netcheck *c, bool on_request)
 {
     json_auto_t *report = proxy_report(c->options.proxy);
     struct self_test test = {.bridge = {.name = c->node->bridge, .mtu = c->node->pod_mtu},
+                             .node_ips = c->node->node_ips,
                              .table = c->table,
                              .query = c->query,
                              .stop_fd = reconciler_stop_fd(c->tester)};

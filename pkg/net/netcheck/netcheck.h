@@ -32,7 +32,7 @@ void netcheck_stop(struct netcheck *check); /* NULL is fine */
 
 /* Has the node that runs in a data directory test itself now. *out is the caller's:
  *
- *     hops      [{name, ok}], as in self_test.h
+ *     hops      [{name, fromHost, ok}], as in self_test.h
  *     skipped   why nothing was tested
  *     message   all that is wrong, as in the Node's condition; missing: nothing is
  *

@@ -47,7 +47,10 @@ static void send_query(int fd, const char *name)
 static int begin(struct probe *probe, const struct test_pod *pod)
 {
     bool six = probe->ip.family == IP_V6;
-    int fd = test_pod_socket(pod, probe->ip.family, probe->query ? SOCK_DGRAM : SOCK_STREAM), one = 1;
+    int type = probe->query ? SOCK_DGRAM : SOCK_STREAM, one = 1;
+    int fd = probe->from_host
+                 ? socket(ip_family_domain(probe->ip.family), type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)
+                 : test_pod_socket(pod, probe->ip.family, type);
     probe->result = PROBE_SILENT;
     if (fd >= 0 && !probe->query) {
         setsockopt(fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, &one, sizeof(one));

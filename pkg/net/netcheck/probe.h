@@ -18,6 +18,7 @@ struct probe {
     struct ip ip;
     int port;
     const char *query; /* the name for a DNS query over UDP; NULL: TCP */
+    bool from_host;    /* and not from the test pod */
     enum probe_result result;
 };
 

@@ -14,7 +14,7 @@
 
 #define TIMEOUT_MS 2500 /* the kernel repeats a SYN after a second */
 #define TRACED_TIMEOUT_MS 400
-#define TRACED_MAX 3
+#define TRACED_MAX 5
 #define NAMED_MAX 3 /* of the hops with one cause */
 
 struct run {
@@ -32,7 +32,8 @@ static bool is_kind(const json_t *hop, const char *kind)
 static struct probe probe_of(const struct run *run, const json_t *hop, const json_t *target)
 {
     struct probe probe = {.port = (int)json_int_or(0, target, "port"),
-                          .query = is_kind(hop, "dns") ? run->test->query : NULL};
+                          .query = is_kind(hop, "dns") ? run->test->query : NULL,
+                          .from_host = json_bool_at(hop, "fromHost")};
     ip_parse(&probe.ip, json_str(target, "ip"));
     return probe;
 }
@@ -59,47 +60,68 @@ static const char *name_of(const struct host_state *host, unsigned index)
     return link ? link->name : "none";
 }
 
-/* Routing rules, such as those of a VPN, can take the packets for pods. */
-static char *find_misroute(const struct run *run, const struct host_state *host, enum ip_family family)
+/* Routing rules, such as those of a VPN or of a second interface, can take the packets for pods. from may be
+ * NULL. */
+static char *check_route(const struct run *run, const struct host_state *host, const struct ip *from,
+                         const struct ip *network)
 {
-    const struct pod_bridge *bridge = &run->test->bridge;
-    const struct ip *network = ip_pair_find(&bridge->networks, family);
-    char text[IP_TEXT_MAX];
-    struct ip_route route;
-    if (!network)
-        return NULL;
+    const char *bridge = run->test->bridge.name;
     const struct ip own = pod_bridge_spare_address(network);
-    neighbour_route(&route, &own);
-    if (!strcmp(name_of(host, route.interface), bridge->name))
+    char text[IP_TEXT_MAX], source[IP_TEXT_MAX];
+    struct ip_route route;
+    bool found = neighbour_route_from(&route, from, &own);
+    if (!strcmp(name_of(host, route.interface), bridge) || (from && !found))
         return NULL;
-    return mem_printf(
-        "the host routes %s to the interface %s instead of %s: see `ip rule` and `ip route show "
-        "table all`",
-        ip_print_network(text, network), name_of(host, route.interface), bridge->name);
+    return mem_printf("the host routes %s%s%s to the interface %s instead of %s: see `ip rule` and `ip route "
+                      "show table all`",
+                      ip_print_network(text, network), from ? " from " : "",
+                      from ? ip_print(source, from) : "", name_of(host, route.interface), bridge);
 }
 
+static char *find_misroute(const struct run *run, const struct host_state *host, const struct probe *probe)
+{
+    const struct ip *network = ip_pair_find(&run->test->bridge.networks, probe->ip.family);
+    char text[IP_TEXT_MAX];
+    struct ip_pair own;
+    if (probe->from_host && !neighbour_route(&(struct ip_route){0}, &probe->ip))
+        return mem_printf("the host has no route there: see `ip route get %s`", ip_print(text, &probe->ip));
+    ip_pair_parse(&own, run->test->node_ips);
+    return network ? check_route(run, host, NULL, network)
+                         ?: check_route(run, host, ip_pair_find(&own, network->family), network)
+                   : NULL;
+}
+
+/* The packets of a pod have left the host, and not by the pods' bridge. */
+static char *describe_departure(const struct probe *probe, const char *interface, const char *legacy)
+{
+    if (probe->query)
+        return mem_printf(
+            "the packets leave by the interface %s instead of being redirected to the node's DNS server: "
+            "look for a rule that exempts them from connection tracking (NOTRACK)",
+            interface);
+    return mem_printf(
+        "the packets leave by the interface %s, and %s: check the network and the other node's firewall%s",
+        interface, probe->result == PROBE_SILENT ? "nothing comes back" : "are rejected", legacy);
+}
+
+/* Only packets from and to the test pod are traced. */
 static char *find_cause(const struct run *run, const struct probe *probe, const struct trace_result *trace)
 {
     host_state_auto struct host_state host;
-    if (trace->drop)
-        return mem_printf("%s drops the packets", trace->drop);
     char *misroute =
-        host_state_read(&host, &(struct err){0}) ? NULL : find_misroute(run, &host, probe->ip.family);
+        host_state_read(&host, &(struct err){0}) || trace->drop ? NULL : find_misroute(run, &host, probe);
     const char *leaves_by = name_of(&host, trace->interface);
-    if (misroute)
-        return misroute;
+    if (trace->drop || misroute)
+        return misroute ?: mem_printf("%s drops the packets", trace->drop);
     if (probe->result == PROBE_RESET)
         return mem_strdup("the connection is refused");
     const char *legacy =
         firewall_legacy_digest() ? ". Also see `iptables-legacy -S`, which cannot be traced" : "";
     if (trace->interface && strcmp(leaves_by, run->test->bridge.name) != 0)
-        return mem_printf("the packets leave by the interface %s, and %s: check the network and the other "
-                          "node's firewall%s",
-                          leaves_by, probe->result == PROBE_SILENT ? "nothing comes back" : "are rejected",
-                          legacy);
-    return mem_printf("%s%s%s",
-                      probe->result == PROBE_SILENT ? "nothing answers" : "the packets are rejected",
-                      run->trace.fd >= 0 ? ", and no rule of nftables drops them" : "", legacy);
+        return describe_departure(probe, leaves_by, legacy);
+    return mem_printf(
+        "%s%s%s", probe->result == PROBE_SILENT ? "nothing answers" : "the packets are rejected",
+        run->trace.fd >= 0 && !probe->from_host ? ", and no rule of nftables drops them" : "", legacy);
 }
 
 /* Tries a hop that has failed once more, with tracing. */
@@ -150,7 +172,8 @@ static json_t *try_hops(struct run *run)
     {
         size_t targets = json_array_size(json_at(hop, "targets"));
         bool ok = has_answer(hop, probes, targets);
-        json_auto_t *result = json_pack("{sO sb}", "name", json_at(hop, "name"), "ok", ok);
+        json_auto_t *result = json_pack("{sO sO* sb}", "name", json_at(hop, "name"), "fromHost",
+                                        json_at(hop, "fromHost"), "ok", ok);
         if (!json_at(hop, "control") || probes[targets].result == PROBE_ANSWERED) {
             if (!ok && run->traced < TRACED_MAX)
                 examine(result, run, hop, probes);
@@ -184,27 +207,33 @@ json_t *self_test_run(const struct self_test *test)
     return result;
 }
 
-char *self_test_describe(const json_t *result)
+static void describe_failures(struct buf *text, const json_t *hops, bool from_host)
 {
     json_auto_t *by_cause = json_object();
-    struct buf text = BUF_INIT;
     json_t *hop, *names;
     const char *cause;
     size_t i;
-    json_array_foreach(json_at(result, "hops"), i, hop)
+    json_array_foreach(hops, i, hop)
     {
-        if (!json_bool_at(hop, "ok"))
+        if (!json_bool_at(hop, "ok") && json_bool_at(hop, "fromHost") == from_host)
             json_array_append(json_array_ensure(by_cause, json_str_or_empty(hop, "cause")),
                               json_at(hop, "name"));
     }
     json_object_foreach(by_cause, cause, names)
     {
-        buf_printf(&text, "%sPods cannot reach", text.len ? " " : "");
+        buf_printf(text, "%s%s cannot reach", text->len ? " " : "", from_host ? "The host" : "Pods");
         for (i = 0; i < json_array_size(names) && i < NAMED_MAX; i++)
-            buf_printf(&text, "%s %s", i ? " or" : "", json_string_value(json_array_get(names, i)));
+            buf_printf(text, "%s %s", i ? " or" : "", json_string_value(json_array_get(names, i)));
         if (json_array_size(names) > NAMED_MAX)
-            buf_printf(&text, " or %zu more", json_array_size(names) - NAMED_MAX);
-        buf_printf(&text, "%s%s.", *cause ? ": " : "", cause);
+            buf_printf(text, " or %zu more", json_array_size(names) - NAMED_MAX);
+        buf_printf(text, "%s%s.", *cause ? ": " : "", cause);
     }
+}
+
+char *self_test_describe(const json_t *result)
+{
+    struct buf text = BUF_INIT;
+    describe_failures(&text, json_at(result, "hops"), false);
+    describe_failures(&text, json_at(result, "hops"), true);
     return text.len ? buf_steal(&text) : NULL;
 }
