@@ -112,6 +112,21 @@ int host_link_set_mtu(unsigned index, int mtu)
     return call(&request);
 }
 
+int host_link_filter_bridge(const char *name)
+{
+    buf_auto struct buf request = BUF_INIT;
+    netlink_begin(&request, RTM_NEWLINK, 0, &(struct ifinfomsg){0}, sizeof(struct ifinfomsg));
+    put_text(&request, IFLA_IFNAME, name);
+    size_t info = netlink_nest(&request, IFLA_LINKINFO);
+    put_text(&request, IFLA_INFO_KIND, "bridge");
+    size_t data = netlink_nest(&request, IFLA_INFO_DATA);
+    netlink_put(&request, IFLA_BR_NF_CALL_IPTABLES, &(uint8_t){1}, sizeof(uint8_t));
+    netlink_put(&request, IFLA_BR_NF_CALL_IP6TABLES, &(uint8_t){1}, sizeof(uint8_t));
+    netlink_nest_end(&request, data);
+    netlink_nest_end(&request, info);
+    return call(&request);
+}
+
 static int set_hairpin(unsigned index)
 {
     buf_auto struct buf request = BUF_INIT;

@@ -16,6 +16,8 @@ int host_link_remove(const char *name);
 
 int host_link_set_up(unsigned index);
 int host_link_set_mtu(unsigned index, int mtu);
+/* Has a bridge pass its packets through netfilter, also if the sysctls bridge-nf-call-* are off. */
+int host_link_filter_bridge(const char *name);
 /* Makes it a port of a bridge, in hairpin mode as the port of a pod is. */
 int host_link_attach(unsigned index, unsigned bridge);
 

@@ -56,8 +56,12 @@ static struct host_link link_of(const struct nlmsghdr *m)
                              .mtu = (int)number_or(0, find(m, sizeof(*head), IFLA_MTU)),
                              .up = head->ifi_flags & IFF_UP,
                              .loopback = head->ifi_flags & IFF_LOOPBACK};
-    uint8_t b[6];
+    uint8_t b[6], four = 0, six = 0;
     link.bridge = !strcmp(attribute_string(attribute_find_in(info, IFLA_INFO_KIND)), "bridge");
+    const struct nlattr *options = link.bridge ? attribute_find_in(info, IFLA_INFO_DATA) : NULL;
+    attribute_read(&four, sizeof(four), attribute_find_in(options, IFLA_BR_NF_CALL_IPTABLES));
+    attribute_read(&six, sizeof(six), attribute_find_in(options, IFLA_BR_NF_CALL_IP6TABLES));
+    link.filters = four && six;
     snprintf(link.name, sizeof(link.name), "%s", attribute_string(find(m, sizeof(*head), IFLA_IFNAME)));
     if (head->ifi_type == ARPHRD_ETHER && attribute_read(b, sizeof(b), find(m, sizeof(*head), IFLA_ADDRESS)))
         snprintf(link.mac, sizeof(link.mac), "%02x:%02x:%02x:%02x:%02x:%02x", b[0], b[1], b[2], b[3], b[4],
@@ -121,8 +125,9 @@ static void take_rule(void *arg, const struct nlmsghdr *m)
     struct host_rule rule = {.priority = number_or(0, find(m, sizeof(*head), FRA_PRIORITY)),
                              .table = number_or(head->rtm_table, find(m, sizeof(*head), FRA_TABLE)),
                              .action = head->rtm_type,
-                             .needs_mark = number_or(0, find(m, sizeof(*head), FRA_FWMARK)) &&
-                                           !(head->rtm_flags & FIB_RULE_INVERT)};
+                             .mark = number_or(0, find(m, sizeof(*head), FRA_FWMARK)),
+                             .mark_mask = number_or(UINT32_MAX, find(m, sizeof(*head), FRA_FWMASK))};
+    rule.needs_mark = rule.mark && !(head->rtm_flags & FIB_RULE_INVERT);
     attribute_read(&rule.protocol, sizeof(rule.protocol), find(m, sizeof(*head), FRA_PROTOCOL));
     read_ip(&rule.source, head, head->rtm_src_len, find(m, sizeof(*head), FRA_SRC));
     s->rules = grow(s->rules, s->rule_count, sizeof(rule));
@@ -232,7 +237,7 @@ static uint64_t digest_route(const struct host_route *route)
 
 static uint64_t digest_rule(const struct host_rule *rule)
 {
-    const uint32_t numbers[] = {rule->priority, rule->table, rule->action};
+    const uint32_t numbers[] = {rule->priority, rule->table, rule->action, rule->mark, rule->mark_mask};
     return fnv64(fnv64(FNV64_START, &rule->source, sizeof(rule->source)), numbers, sizeof(numbers));
 }
 

@@ -19,6 +19,7 @@ struct host_link {
     unsigned master; /* the bridge or bond of which it is a port; 0: none */
     int mtu;
     bool up, loopback, bridge;
+    bool filters; /* a bridge that passes its packets through netfilter, whatever the sysctls say */
     char name[IFNAMSIZ];
     char mac[HOST_MAC_MAX]; /* "": it is no Ethernet interface */
 };
@@ -36,7 +37,8 @@ struct host_rule {
     struct ip source;
     uint32_t priority, table;
     uint8_t protocol, action; /* RTPROT_…, FR_ACT_… */
-    bool needs_mark;          /* it applies only to packets that have some mark */
+    bool needs_mark;          /* it applies only to packets that have some mark: … */
+    uint32_t mark, mark_mask; /* … this one */
 };
 
 struct host_state {

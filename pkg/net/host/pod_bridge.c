@@ -63,11 +63,24 @@ static bool has_address(const struct host_state *state, unsigned index, const st
     return false;
 }
 
+static bool has_route(const struct host_state *state, unsigned index, const struct ip *network)
+{
+    for (size_t i = 0; i < state->route_count; i++)
+        if (state->routes[i].interface == index &&
+            !memcmp(&state->routes[i].network, network, sizeof(*network)))
+            return true;
+    return false;
+}
+
+/* The kernel adds the route to the network together with the address. */
 static void ensure_address(const struct pod_bridge *bridge, unsigned index, const struct ip *network,
                            const struct host_state *state, struct repairs *repairs)
 {
     const struct ip gateway = pod_bridge_gateway(network);
     bool has = has_address(state, index, &gateway), wanted = !host_depends_on(state, network);
+    const struct host_link *link = host_link_at(state, index);
+    if (wanted && has && link && link->up && network->family == IP_V4 && !has_route(state, index, network))
+        has = host_link_remove_address(index, &gateway, network->bits) != 0;
     if (wanted && !has)
         repairs_note(repairs, host_link_add_address(index, &gateway, network->bits), "the address of %s",
                      bridge->name);

@@ -165,3 +165,24 @@ uint32_t host_plan_rule_priority(uint32_t *blocker, const struct host_state *hos
     *blocker = first_lookup <= lowest ? first_lookup : 0;
     return MAX(first_lookup - 1, lowest);
 }
+
+/* Either rule would take the packets of the other. */
+static bool collides(const struct host_rule *rule, uint32_t number)
+{
+    return rule->needs_mark && rule->protocol != HOST_OWN_PROTOCOL &&
+           ((number & rule->mark_mask) == rule->mark || (rule->mark & RULESET_VIA) == number);
+}
+
+char *host_plan_mark_collision(const struct host_state *host, const json_t *ways)
+{
+    for (const struct host_rule *rule = host->rules; rule < host->rules + host->rule_count; rule++) {
+        const json_t *of_family = json_array_get(ways, rule->source.family);
+        for (size_t i = 0; i < json_array_size(of_family); i++)
+            if (collides(rule, (uint32_t)json_int_or(0, json_array_get(of_family, i), "number")))
+                return mem_printf(
+                    "the routing rule with priority %u (see `ip rule`) uses the mark %#x, as katena "
+                    "does for replies to another node. Give it a multiple of 0x10000",
+                    rule->priority, rule->mark);
+    }
+    return NULL;
+}

@@ -28,4 +28,8 @@ void host_plan_spare_routes(struct routes *routes, const struct host_state *host
  * precede, or 0. */
 uint32_t host_plan_rule_priority(uint32_t *blocker, const struct host_state *host, const char *pod_cidr);
 
+/* Describes a routing rule of another program whose mark is also that of a return path; the caller frees
+ * that. NULL: there is none. ways: of routes_ways_back. */
+char *host_plan_mark_collision(const struct host_state *host, const json_t *ways);
+
 #endif

@@ -3,6 +3,8 @@
 
 #include "base/mem.h"
 #include "base/subprocess.h"
+#include "host/host_links.h"
+#include "host/pod_bridge.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -66,18 +68,47 @@ static void load_module(const char *name)
 static const char *const bridge_filters[IP_FAMILIES] = {SETTINGS "bridge/bridge-nf-call-iptables",
                                                         SETTINGS "bridge/bridge-nf-call-ip6tables"};
 
-void host_load_modules(void)
+/* The interface of the node's address, if that is a bridge; else NULL. */
+static const struct host_link *uplink_bridge(const struct host_settings *wanted,
+                                             const struct host_state *host)
 {
-    if (access(bridge_filters[IP_V4], F_OK) != 0)
+    struct ip_pair own;
+    ip_pair_parse(&own, wanted->node_ips);
+    const struct host_link *link = own.count ? host_link_with(host, &own.items[0]) : NULL;
+    return link && link->bridge && wanted->bridge ? link : NULL;
+}
+
+/* The module begins to filter all bridges when it is loaded. */
+void host_load_modules(const struct host_settings *wanted, const struct host_state *host)
+{
+    if (access(bridge_filters[IP_V4], F_OK) != 0) {
         load_module("br_netfilter");
+        for (enum ip_family family = IP_V4; uplink_bridge(wanted, host) && family <= IP_V6; family++)
+            write_setting(bridge_filters[family], '0');
+    }
     if (access(CONNTRACK "max", F_OK) != 0)
         load_module("nf_conntrack");
 }
 
-bool host_filters_bridges(const bool families[IP_FAMILIES])
+bool host_filters_pods(const struct host_settings *wanted, const struct host_state *host)
 {
-    return (!families[IP_V4] || is_on(bridge_filters[IP_V4])) &&
-           (!families[IP_V6] || is_on(bridge_filters[IP_V6]));
+    const struct host_link *own = wanted->bridge ? host_link_named(host, wanted->bridge) : NULL;
+    if (own && own->filters)
+        return access(bridge_filters[IP_V4], F_OK) == 0;
+    return (!wanted->families[IP_V4] || is_on(bridge_filters[IP_V4])) &&
+           (!wanted->families[IP_V6] || is_on(bridge_filters[IP_V6]));
+}
+
+char *host_check_uplink_bridge(const struct host_settings *wanted, const struct host_state *host)
+{
+    const struct host_link *link = uplink_bridge(wanted, host);
+    for (enum ip_family family = IP_V4; link && family <= IP_V6; family++)
+        if (wanted->families[family] && is_on(bridge_filters[family]))
+            return mem_printf(
+                "node ports and load balancers of this node do not reach pods of other nodes, because "
+                "%s is a bridge and net.bridge.%s is 1. Set that to 0: katena does not need it",
+                link->name, strrchr(bridge_filters[family], '/') + 1);
+    return NULL;
 }
 
 /* Sets a number that is between these two, both included. */
@@ -235,15 +266,31 @@ static void apply_ipv4(const struct host_settings *wanted, const struct host_lin
         open_loopback(wanted->loopback_dir, repairs);
 }
 
+/* The pods' bridge has to exist before the first pod, or that would not be filtered at once. */
+static void filter_pods(const struct host_settings *wanted, const struct host_state *host,
+                        struct repairs *repairs)
+{
+    if (!uplink_bridge(wanted, host)) {
+        for (enum ip_family family = IP_V4; family <= IP_V6; family++)
+            if (wanted->families[family])
+                turn_on(bridge_filters[family], false, repairs);
+        return;
+    }
+    const struct host_link *own = host_link_named(host, wanted->bridge);
+    if (!own && !pod_bridge_may_lack_ports(host))
+        host_link_add_bridge(wanted->bridge, NULL, wanted->pod_mtu);
+    if (!(own && own->filters) && access(bridge_filters[IP_V4], F_OK) == 0 &&
+        !host_link_filter_bridge(wanted->bridge))
+        repairs_note(repairs, 0, "the filtering of %s", wanted->bridge);
+}
+
 void host_settings_apply(const struct host_settings *wanted, const struct host_state *host,
                          struct repairs *repairs)
 {
     struct ip_pair own;
     ip_pair_parse(&own, wanted->node_ips);
     const struct ip *four = ip_pair_find(&own, IP_V4);
-    for (enum ip_family family = IP_V4; family <= IP_V6; family++)
-        if (wanted->families[family])
-            turn_on(bridge_filters[family], false, repairs);
+    filter_pods(wanted, host, repairs);
     if (wanted->families[IP_V4])
         apply_ipv4(wanted, four ? host_link_with(host, four) : NULL, repairs);
     if (wanted->families[IP_V6]) {

@@ -18,14 +18,12 @@ const char *host_interface(const struct ifaddrs *all, const struct ip *address);
  * Ethernet's. */
 int host_pod_mtu(const char *addresses, const char *pod_cidr);
 
-/* Loads the modules that have some of the settings, if they are missing. */
-void host_load_modules(void);
-
 /* What the plan needs. docs/internals/host-network.md#kernel-settings has the reason for each setting. */
 struct host_settings {
     const bool *families; /* of the cluster, by enum ip_family */
     const char *node_ips;
     const char *bridge;  /* NULL: it is not the node's */
+    int pod_mtu;         /* for that bridge; 0: Ethernet's */
     bool ways_back;      /* replies of IPv4 are routed by their marks (routes.h) */
     bool reflects_marks; /* so are a host's own datagrams of IPv6 (host_endpoints.h) */
     /* The data directory, once the rules are in force that keep others away from loopback addresses
@@ -33,12 +31,20 @@ struct host_settings {
     const char *loopback_dir;
 };
 
+/* Loads the modules that have some of the settings, if they are missing. */
+void host_load_modules(const struct host_settings *wanted, const struct host_state *host);
+
 /* Sets those that differ now. Only a failure to turn on forwarding is noted as one. */
 void host_settings_apply(const struct host_settings *wanted, const struct host_state *host,
                          struct repairs *repairs);
 
-/* Whether packets between two ports of a bridge pass the tables of these families (br_netfilter). */
-bool host_filters_bridges(const bool families[IP_FAMILIES]);
+/* Whether packets between two ports of the pods' bridge pass the tables of the families (br_netfilter). */
+bool host_filters_pods(const struct host_settings *wanted, const struct host_state *host);
+
+/* With br_netfilter, a packet that arrives by a bridge and is translated to an address behind the same bridge
+ * is bridged instead of routed, and then dropped. If that applies to the node's interface, this returns what
+ * to do about it, for the caller to free; else NULL. */
+char *host_check_uplink_bridge(const struct host_settings *wanted, const struct host_state *host);
 
 /* Has the check of sources (rp_filter) at an interface know of the ways back. */
 void host_trust_ways_back_at(const char *interface);

@@ -181,7 +181,8 @@ static void follow_host(struct kernel *k, const struct proxy_model *m, const str
     kernel__replace(&k->outside, outside);
     kernel__replace(&k->addresses, host_plan_addresses(host));
     k->firewall.outside = k->ruleset.outside = outside;
-    k->ruleset.bridge_bypasses = !host_filters_bridges(k->families);
+    const struct host_settings settings = kernel__settings(k);
+    k->ruleset.bridge_bypasses = !host_filters_pods(&settings, host);
     k->ruleset.ingress_user = k->ingress_user;
     plan_dns_host(k, host);
     k->host_digest = host_state_digest(host);
@@ -208,6 +209,8 @@ static void plan_routes(struct kernel *k, struct proxy_model *m, const struct ho
     k->routes = routes_plan(m, &k->ruleset, k->ways);
     host_plan_spare_routes(&k->routes, host);
     plan_rule_priority(k, host);
+    mem_auto char *marks = host_plan_mark_collision(host, k->ways);
+    kernel__tell(k, KERNEL_MARKS, marks);
     free(k->far.items);
     k->far = routes_far(m, &k->ruleset, k->ways);
     host_endpoints_add_routes(&k->routes, m, k->options->node_name, k->ways);
@@ -270,15 +273,15 @@ static bool has_host_datagrams_v6(const struct routes *routes)
     return false;
 }
 
-void kernel__apply_settings(const struct kernel *k, const struct host_state *host, struct repairs *repairs)
+struct host_settings kernel__settings(const struct kernel *k)
 {
-    const struct host_settings wanted = {.families = k->families,
-                                         .node_ips = k->options->node_ips,
-                                         .bridge = k->options->bridge,
-                                         .ways_back = json_array_size(json_array_get(k->ways, IP_V4)),
-                                         .reflects_marks = has_host_datagrams_v6(&k->routes),
-                                         .loopback_dir = k->begun ? k->options->data_dir : NULL};
-    host_settings_apply(&wanted, host, repairs);
+    return (struct host_settings){.families = k->families,
+                                  .node_ips = k->options->node_ips,
+                                  .bridge = k->options->bridge,
+                                  .pod_mtu = k->options->pod_mtu,
+                                  .ways_back = json_array_size(json_array_get(k->ways, IP_V4)),
+                                  .reflects_marks = has_host_datagrams_v6(&k->routes),
+                                  .loopback_dir = k->begun ? k->options->data_dir : NULL};
 }
 
 /* For a new plan, whose changes are no repairs. */
@@ -286,8 +289,9 @@ static void apply_settings(const struct kernel *k)
 {
     host_state_auto struct host_state host;
     repairs_auto struct repairs planned = {0};
+    const struct host_settings wanted = kernel__settings(k);
     if (!host_state_read(&host, &(struct err){0}))
-        kernel__apply_settings(k, &host, &planned);
+        host_settings_apply(&wanted, &host, &planned);
 }
 
 void kernel__apply_routes(struct kernel *k, struct repairs *repairs)
@@ -403,8 +407,9 @@ static int prepare_host(struct kernel *k, const struct ip_pair *families, struct
     }
     if (rc)
         return rc;
-    host_load_modules();
-    kernel__apply_settings(k, &host, &first);
+    const struct host_settings wanted = kernel__settings(k);
+    host_load_modules(&wanted, &host);
+    host_settings_apply(&wanted, &host, &first);
     return 0;
 }
 

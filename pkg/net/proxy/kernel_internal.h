@@ -5,6 +5,7 @@
 #include "base/thread.h"
 #include "host/host_state.h"
 #include "proxy/firewall.h"
+#include "proxy/host_settings.h"
 #include "proxy/kernel.h"
 #include "proxy/routes.h"
 
@@ -16,6 +17,8 @@ enum kernel_problem {
     KERNEL_BRIDGE,
     KERNEL_OVERLAP,
     KERNEL_RULE_ORDER,
+    KERNEL_MARKS,
+    KERNEL_UPLINK_BRIDGE,
     KERNEL_REPAIR,
     KERNEL_HOST_PORTS,
     KERNEL_FAULTS,
@@ -80,8 +83,7 @@ struct kernel {
 /* Says what is wrong, once; NULL: nothing is. */
 void kernel__tell(struct kernel *k, enum kernel_problem problem, const char *text);
 
-/* Both bring a part of the host to the plan, and note what they had to change. */
-void kernel__apply_settings(const struct kernel *k, const struct host_state *host, struct repairs *repairs);
+struct host_settings kernel__settings(const struct kernel *k); /* that the plan needs */
 void kernel__apply_routes(struct kernel *k, struct repairs *repairs);
 
 static inline void kernel__replace(json_t **place, json_t *value)

@@ -22,6 +22,24 @@ static bool has_failed(const struct kernel *k)
     return k->told[KERNEL_RULES] || k->told[KERNEL_ROUTES] || k->told[KERNEL_HEALTH];
 }
 
+/* ---- settings ---- */
+
+static bool routes_to_other_nodes(const struct routes *routes)
+{
+    for (size_t i = 0; i < routes->count; i++)
+        if (routes->items[i].kind == ROUTE_PODS)
+            return true;
+    return false;
+}
+
+static void repair_settings(struct kernel *k, const struct host_state *host, struct repairs *repairs)
+{
+    const struct host_settings wanted = kernel__settings(k);
+    host_settings_apply(&wanted, host, repairs);
+    mem_auto char *fault = routes_to_other_nodes(&k->routes) ? host_check_uplink_bridge(&wanted, host) : NULL;
+    kernel__tell(k, KERNEL_UPLINK_BRIDGE, fault);
+}
+
 /* ---- links ---- */
 
 static void repair_bridge(const struct kernel *k, const struct host_state *host, struct repairs *repairs)
@@ -176,8 +194,9 @@ static void tell_of_hidden(struct kernel *k)
 
 static bool is_plan_outdated(const struct kernel *k, const struct host_state *host)
 {
+    const struct host_settings settings = kernel__settings(k);
     return host_state_digest(host) != k->host_digest ||
-           host_filters_bridges(k->families) == k->ruleset.bridge_bypasses;
+           host_filters_pods(&settings, host) == k->ruleset.bridge_bypasses;
 }
 
 struct kernel_outcome kernel_repair(struct kernel *k, bool notified, struct repairs *repairs)
@@ -190,7 +209,7 @@ struct kernel_outcome kernel_repair(struct kernel *k, bool notified, struct repa
         return (struct kernel_outcome){.unfinished = true};
     }
     snprintf(k->mac, sizeof(k->mac), "%s", host_mac_of(&host, k->options->node_ips) ?: "");
-    kernel__apply_settings(k, &host, repairs);
+    repair_settings(k, &host, repairs);
     repair_bridge(k, &host, repairs);
     repair_tunnels(k, &host, repairs);
     struct kernel_outcome outcome = {.plan_outdated = is_plan_outdated(k, &host)};

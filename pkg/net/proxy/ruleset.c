@@ -175,6 +175,8 @@ static void add_masquerading(json_t *t, const struct ruleset_scope *s)
             mem_printf("%s saddr %s %s daddr != %s masquerade", ip, s->pods, ip, s->pods);
         add_for_outside(t, s, chain, of_pods);
     }
+    /* The marks of other programs may have the bit, as that of wg-quick does. */
+    table_rule(t, chain, "ct status & dnat == 0 return");
     table_rule(t, chain, "meta mark and %#x == 0 return", RULESET_MASQUERADE);
     table_rule(t, chain, "meta mark set meta mark xor %#x", RULESET_MASQUERADE);
     table_rule(t, chain, "masquerade fully-random");

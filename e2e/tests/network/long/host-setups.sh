@@ -1,0 +1,76 @@
+# Hosts that have other uses: a bridge for virtual machines, a VPN's firewall and marks, and routing by source. The cluster
+# works there, or the node's condition names the cause.
+#
+# Tier: long
+# Areas: network, diagnosis
+. "$ROOT/e2e/lib/hosts.sh"
+net_begin 3
+in_net 1 ip -batch - <<EOF
+link add br0 type bridge
+addr flush dev eth0
+link set eth0 master br0
+link set br0 up
+addr add 10.99.0.1/24 dev br0
+route add default via 10.99.0.254
+EOF
+host_begin_cluster 1
+host_join server 2
+host_pod p1 1
+host_pod q1 1
+host_pod p2 2
+hk expose pod p2 --type LoadBalancer --port 9002 --target-port 80
+
+# named I TEXT COMMAND UNDO: node I reports the change that a command makes, until that is undone.
+named() {
+    in_net "$1" sh -c "$3"
+    wait_contains 60 "$2" network_fault "$1"
+    in_net "$1" sh -c "$4"
+    wait_equal 90 '' network_faults
+}
+
+echo "the node's interface is a bridge"
+wait_contains 60 "br0 is a bridge and net.bridge.bridge-nf-call-iptables is 1" network_fault 1
+in_net 1 sysctl -qw net.bridge.bridge-nf-call-iptables=0
+wait_equal 60 '' network_faults
+wait_for 60 host_asks 3 10.99.0.1:9002
+pod_asks p1 "$(pod_ip q1)"
+hk create -f - <<<'{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: deny}, spec: {podSelector: {}}}'
+wait_for 60 eval "! pod_asks p1 $(pod_ip q1)"
+hk delete networkpolicy deny
+wait_for 60 pod_asks p1 "$(pod_ip q1)"
+check_equal "$(in_net 1 sysctl -n net.bridge.bridge-nf-call-iptables)" 0
+
+echo "a hostPort does not take the node's own ports"
+for port in 6443 10250; do
+    net_who_pod "h$port" 2 | sed "s/^    image:.*/&\n    ports: [{containerPort: 80, hostPort: $port}]/" | hk create -f -
+    wait_contains 60 "the hostPort $port is katena's" hk get events --field-selector "involvedObject.name=h$port"
+done
+check_equal "$(in_net 3 curl -sk -m 5 --noproxy '*' https://10.99.0.2:6443/livez)" ok
+hk delete pod h6443 h10250
+
+echo "a datagram with the mark of wg-quick keeps its port"
+in_net 3 timeout 60 python3 -uc 'import socket
+s = socket.socket(type=socket.SOCK_DGRAM); s.bind(("", 51831)); print("listening"); print(s.recvfrom(9)[1][1])' >datagram &
+wait_contains 30 listening cat datagram
+in_net 2 python3 -c 'import socket
+s = socket.socket(type=socket.SOCK_DGRAM); s.setsockopt(socket.SOL_SOCKET, socket.SO_MARK, 0xca6c)
+s.bind(("", 51831)); s.sendto(b"x", ("10.99.0.3", 51831))'
+wait $!
+check_equal "$(tail -1 datagram)" 51831
+
+echo "the route of the pods' bridge is restored"
+in_net 2 ip route del 10.42.1.0/24
+wait_for 30 host_asks 2 "$(pod_ip p2)"
+
+echo "causes that the node cannot remove"
+named 2 "uses the mark 0x1" 'ip rule add pref 1000 fwmark 1 lookup 200' 'ip rule del pref 1000'
+# shellcheck disable=SC2016 # the message has backticks
+named 2 'The host cannot reach its pods (10.42.1.254:9): the policy in `nft list chain inet vpn out`' \
+    "nft 'table inet vpn { chain out { type filter hook output priority 0; policy drop;
+        ct state established,related accept; oif lo accept; ip daddr 10.99.0.0/24 accept; }; }'" 'nft delete table inet vpn'
+named 2 "the host routes 10.42.1.0/24 from 10.99.0.2 to the interface eth0" \
+    'ip route add default via 10.99.0.254 table 100; ip route add 10.99.0.0/24 dev eth0 table 100
+        ip rule add pref 100 from 10.99.0.2 lookup 100' 'ip rule del pref 100'
+named 2 NOTRACK 'iptables -t raw -A PREROUTING -p udp --dport 53 -j NOTRACK' 'iptables -t raw -F'
+named 2 "The host cannot reach the API's Service (10.43.0.1:443): the host has no route there" \
+    'ip route add unreachable 10.0.0.0/8' 'ip route del unreachable 10.0.0.0/8'
