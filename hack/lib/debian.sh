@@ -46,6 +46,7 @@ debian_box() {
     [ ! -e "$root.made" ] || [ "$(<"$root.made")" != "${*:3}" ] || return 0
     debian_bootstrap "$1" "$root" "${DEBIAN_BARE_PACKAGES[@]}" "$DEBIAN_KERNEL" "${@:3}"
     echo box >"$root/etc/hostname"
+    rm -f "$root/etc/resolv.conf" # systemd-resolved makes it a link
     : >"$root/etc/resolv.conf"
     echo "${*:3}" >"$root.made"
 }
