@@ -122,12 +122,18 @@ static void forget_flows(const json_t *before, const json_t *now)
     }
 }
 
-static bool may_have_host_port_rules(const struct kernel *k)
+/* Only the names are listed: libnftables complains on standard error of the rules that nft_foreign.h hides.
+ */
+static bool may_have_host_port_rules(void)
 {
-    json_auto_t *chain = NULL;
-    mem_auto char *command =
-        mem_printf("list chain %s nat CNI-HOSTPORT-DNAT", k->families[IP_V4] ? "ip" : "ip6");
-    return firewall_legacy_has_nat() || !nft_list(&chain, command, NULL);
+    json_auto_t *chains = NULL;
+    if (firewall_legacy_has_nat())
+        return true;
+    nft_list(&chains, "list chains", NULL);
+    for (size_t i = 0; i < json_array_size(chains); i++)
+        if (!strcmp(json_str_or_empty(json_array_get(chains, i), "chain", "name"), "CNI-HOSTPORT-DNAT"))
+            return true;
+    return false;
 }
 
 static void repair_host_ports(struct kernel *k, struct repairs *repairs)
@@ -135,7 +141,7 @@ static void repair_host_ports(struct kernel *k, struct repairs *repairs)
     const struct proxy_options *o = k->options;
     if (!o->repair_host_ports)
         return;
-    json_t *now = o->repair_host_ports(o->arg, k->host_ports, may_have_host_port_rules(k));
+    json_t *now = o->repair_host_ports(o->arg, k->host_ports, may_have_host_port_rules());
     if (json_bool_at(now, "repaired"))
         repairs_note(repairs, 0, "the rules of hostPorts");
     kernel__tell(k, KERNEL_HOST_PORTS, json_str(now, "error"));
