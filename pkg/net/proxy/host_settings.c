@@ -68,13 +68,26 @@ static void load_module(const char *name)
 static const char *const bridge_filters[IP_FAMILIES] = {SETTINGS "bridge/bridge-nf-call-iptables",
                                                         SETTINGS "bridge/bridge-nf-call-ip6tables"};
 
-/* The interface of the node's address, if that is a bridge; else NULL. */
+/* A bridge with a port that is not a container's; NULL: there is none. */
+static const struct host_link *any_uplink_bridge(const struct host_state *host)
+{
+    for (const struct host_link *port = host->links; port < host->links + host->link_count; port++) {
+        const struct host_link *master = host_link_at(host, port->master);
+        if (master && master->bridge && !host_link_is_for_pods(port))
+            return master;
+    }
+    return NULL;
+}
+
+/* The interface of the node's address, if that is a bridge; else NULL. Until the node has an address, any
+ * bridge may be the one. */
 static const struct host_link *uplink_bridge(const struct host_settings *wanted,
                                              const struct host_state *host)
 {
     struct ip_pair own;
     ip_pair_parse(&own, wanted->node_ips);
     const struct host_link *link = own.count ? host_link_with(host, &own.items[0]) : NULL;
+    link = link && !link->loopback ? link : any_uplink_bridge(host);
     return link && link->bridge && wanted->bridge ? link : NULL;
 }
 
