@@ -140,8 +140,8 @@ has /metrics 'kubernetes_build_info.*git_version="v1' 'v == 1'
 has /metrics/scheduler 'scheduler_schedule_attempts_total.*result="scheduled"' 'v == 2'
 has /metrics/scheduler 'scheduler_pending_pods.queue="unschedulable"' 'v == 0'
 has /metrics/scheduler 'rest_client_request_duration_seconds_count.*verb="POST"' 'v >= 2'
-nk 1 exec shipper -- nslookup -type=A kubernetes.default.svc.cluster.local
-has /metrics/dns 'coredns_dns_requests_total.*proto="udp".*type="A"' 'v == 1'
+nk 1 exec shipper -- nslookup -type=SRV _https._tcp.kubernetes.default.svc.cluster.local # the node's self-test asks for A
+has /metrics/dns 'coredns_dns_requests_total.*proto="udp".*type="SRV"' 'v == 1'
 check_output_lacks apiserver_ ask metrics /metrics
 for pair in metrics:kubelet_running_pods metrics:apiserver_request_total metrics/cadvisor:container_memory_rss \
     metrics:workqueue_adds_total metrics:scheduler_pending_pods metrics/probes:prober_probe_total; do
