@@ -15,6 +15,7 @@ daemon() { on 1 systemctl show --value -p MainPID -p ActiveState containerd; }
 check_runs() {
     on 1 systemctl start katena
     wait_contains 180 "containerd://$1" k get nodes -o 'jsonpath={..containerRuntimeVersion}'
+    wait_for 60 k get --raw /readyz/kubelet # the Node may have that version from the last start
     on 1 katena image import "$ROOT/build/images/busybox.tar"
     k create secret generic word --from-literal word=secret
     runtime_pod one | k create -f -
