@@ -1,7 +1,7 @@
 /*
  * The containerd supervisor. A thread waits on a pidfd of containerd (a child, or one that an earlier katena
  * process started) and restarts it when it exits. Pods are not affected: their shims are separate processes,
- * to which the new containerd connects.
+ * to which the new containerd connects. The same thread syncs new image layers (containerd_layers.c).
  */
 #include "cri/containerd_internal.h"
 
@@ -31,11 +31,14 @@
 #define START_LOOK_MS 10        /* after a boot all pods wait for it */
 #define END_GRACE_MS 10000
 #define RESPAWN_PAUSE_MS 1000
+#define RECORD_DELAY_MS 10000 /* so that an image is synced once, and not for each of its layers */
 
 struct containerd {
     struct containerd__paths paths;
     pid_t pid; /* of the supervisor thread once that runs */
     int stop_fd;
+    int layers_fd;       /* of containerd__watch_layers */
+    bool records_layers; /* false: their repair has failed */
     pthread_t thread;
 };
 
@@ -188,15 +191,33 @@ static int wait_until_ready(const struct containerd__paths *paths, pid_t pid, st
     return rc;
 }
 
-/* Waits for the end of containerd or of the supervision; true: containerd ended. */
+static void record_layers(const struct containerd *c)
+{
+    char events[4096];
+    struct err err;
+    while (read(c->layers_fd, events, sizeof(events)) > 0)
+        ;
+    if (c->records_layers && containerd__record_layers(&c->paths, &err))
+        log_warn("containerd", "cannot sync new image layers: %s", err.message);
+}
+
+/* Waits for the end of containerd or of the supervision; true: containerd ended. Without inotify, it looks
+ * for new layers regularly. */
 static bool wait_for_end(struct containerd *c)
 {
-    int fd = open_pidfd(c->pid);
-    struct pollfd fds[2] = {{.fd = c->stop_fd, .events = POLLIN}, {.fd = fd, .events = POLLIN}};
-    while (fd >= 0 && poll(fds, 2, -1) < 0 && errno == EINTR)
-        ;
-    if (fd >= 0)
-        close(fd);
+    struct pollfd fds[] = {{.fd = c->stop_fd, .events = POLLIN},
+                           {.fd = open_pidfd(c->pid), .events = POLLIN},
+                           {.fd = c->layers_fd, .events = POLLIN}};
+    while (fds[1].fd >= 0 && !fds[0].revents && !fds[1].revents) {
+        if (c->layers_fd >= 0 && poll(fds, 3, -1) <= 0)
+            continue;
+        const bool has_changed = c->layers_fd < 0 || fds[2].revents;
+        poll(fds, 2, RECORD_DELAY_MS);
+        if (has_changed && !fds[1].revents)
+            record_layers(c);
+    }
+    if (fds[1].fd >= 0)
+        close(fds[1].fd);
     return !fds[0].revents;
 }
 
@@ -227,6 +248,16 @@ static pid_t adopt(const struct containerd__paths *paths)
     return pid;
 }
 
+static void check_layers(struct containerd *c)
+{
+    struct err err;
+    c->records_layers = !containerd__repair_layers(&c->paths, &err);
+    if (!c->records_layers)
+        log_warn("containerd", "cannot check the image layers: %s", err.message);
+    c->layers_fd = containerd__watch_layers(&c->paths);
+    record_layers(c);
+}
+
 /* Takes over a running containerd, unless it has read something at its start that has changed since. */
 static int attach_or_spawn(struct containerd *c, const struct containerd_options *options,
                            bool config_changed, struct err *err)
@@ -243,6 +274,8 @@ static int attach_or_spawn(struct containerd *c, const struct containerd_options
     int rc = c->pid ? 0 : containerd__spawn(&c->paths, &c->pid, err);
     if (rc == 0)
         rc = wait_until_ready(&c->paths, c->pid, err);
+    if (rc == 0)
+        check_layers(c);
     struct cri_runtime *rt = cri_connect(c->paths.socket);
     if (rc == 0)
         rc = pause_image_ensure(rt, options->data_dir, err);
@@ -279,10 +312,21 @@ static void log_registry_mistakes(const struct containerd_options *options)
         log_warn("containerd", "%s", json_string_value(json_array_get(mistakes, i)));
 }
 
+static void free_supervisor(struct containerd *c)
+{
+    if (c->stop_fd >= 0)
+        close(c->stop_fd);
+    if (c->layers_fd >= 0)
+        close(c->layers_fd);
+    containerd__paths_free(&c->paths);
+    free(c);
+}
+
 int containerd_start(struct containerd **out, const struct containerd_options *options, struct err *err)
 {
     struct containerd *c = mem_zalloc(sizeof(*c));
     bool changed;
+    c->layers_fd = -1;
     containerd__paths_init(&c->paths, options->data_dir);
     log_registry_mistakes(options);
     int rc = containerd__write_config(&c->paths, options, &changed, err);
@@ -296,8 +340,7 @@ int containerd_start(struct containerd **out, const struct containerd_options *o
     if (rc == 0)
         rc = thread_start(&c->thread, THREAD("cri-supervisor"), supervise, c, err);
     if (rc) {
-        containerd__paths_free(&c->paths);
-        free(c);
+        free_supervisor(c);
         return rc;
     }
     *out = c;
@@ -315,7 +358,5 @@ void containerd_release(struct containerd *c)
         return;
     eventfd_write(c->stop_fd, 1);
     pthread_join(c->thread, NULL);
-    close(c->stop_fd);
-    containerd__paths_free(&c->paths);
-    free(c);
+    free_supervisor(c);
 }

@@ -65,6 +65,11 @@ static bool has_overlay(const struct containerd__paths *paths)
     return config && strstr(config, "snapshotter = \"overlayfs\"");
 }
 
+const char *containerd__snapshotter(const struct containerd__paths *paths)
+{
+    return has_overlay(paths) ? "overlayfs" : "native";
+}
+
 /* Whether overlayfs works on the file system of the data directory; found out by a trial mount, for which a
  * full disk has no room. */
 static bool overlay_works(const struct containerd__paths *paths)
@@ -235,8 +240,6 @@ static void config_text(struct buf *out, const struct containerd__paths *paths,
      * and its NRI would take the socket from the host's own containerd. */
     buf_puts(out, "[plugins.\"io.containerd.cri.v1.images\"]\n  use_local_image_pull = true\n"
                   "[plugins.\"io.containerd.nri.v1.nri\"]\n  disable = true\n");
-    /* Otherwise a power cut after a pull leaves an image with empty files. containerd 1.6 ignores this. */
-    buf_puts(out, "[plugins.\"io.containerd.service.v1.diff-service\"]\n  sync_fs = true\n");
     /* It would read every container's cgroup each second, for CPU rates that the kubelet computes itself. */
     buf_puts(out, "[plugins.\"io.containerd.cri.v1.runtime\"]\n  stats_collect_period = \"24h\"\n");
     buf_puts(out, "[grpc]\n");

@@ -2,7 +2,7 @@
  * Image import; see containerd.h. ctr accepts only uncompressed tars, so it reads from a pipe that a thread
  * fills.
  */
-#include "cri/containerd.h"
+#include "cri/containerd_internal.h"
 
 #include "base/architecture.h"
 #include "base/mem.h"
@@ -77,16 +77,12 @@ static int import(const char *endpoint, const char *option, struct archive_reade
     return rc && feeder.err.code ? err_set(err, feeder.err.code, "%s", feeder.err.message) : rc;
 }
 
-/* containerd records the layers as complete without syncing their files, which a power cut would leave empty.
- * The node's own containerd has them below the directory of its socket. */
-static int sync_layers(const char *endpoint, struct err *err)
+/* A reported import survives a power failure. The node's own containerd has its content below the directory
+ * of its socket. */
+static int sync_content(const char *endpoint, struct err *err)
 {
     mem_auto char *path = mem_strdup(endpoint);
-    int fd = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int rc = fd >= 0 && syncfs(fd) != 0 ? err_set_errno(err, "sync the imported image to disk") : 0;
-    if (fd >= 0)
-        close(fd);
-    return rc;
+    return containerd__sync(dirname(path), err);
 }
 
 /* By default, ctr 1.6 requires the contents of each platform in an image's index that this machine can run,
@@ -102,7 +98,7 @@ int containerd_import_from(const char *endpoint, struct archive_reader *reader, 
     }
     if (rc && strstr(err->message, "might be filtered out"))
         return err_set(err, ERR_CORRUPT, "it has no image for the CPU architecture of this node");
-    return rc ?: sync_layers(endpoint, err);
+    return rc ?: sync_content(endpoint, err);
 }
 
 int containerd_import(const char *endpoint, const char *tar_path, struct err *err)

@@ -35,6 +35,18 @@ void containerd__paths_free(struct containerd__paths *paths);
 int containerd__write_config(const struct containerd__paths *paths, const struct containerd_options *options,
                              bool *changed, struct err *err);
 
+const char *containerd__snapshotter(const struct containerd__paths *paths); /* that config.toml names */
+
+/* containerd_layers.c. Syncs the layers that are new, and records that. */
+int containerd__record_layers(const struct containerd__paths *paths, struct err *err);
+/* Unless containers run, unpacks the layers again that are not recorded. After a failure, none may be
+ * recorded. */
+int containerd__repair_layers(const struct containerd__paths *paths, struct err *err);
+/* An inotify descriptor that can be read when there may be new layers, or -1. The caller closes it. */
+int containerd__watch_layers(const struct containerd__paths *paths);
+/* Syncs the file system of a directory. */
+int containerd__sync(const char *dir, struct err *err);
+
 /* containerd_hosts.c */
 int containerd__write_hosts(const struct containerd_options *options, struct err *err);
 

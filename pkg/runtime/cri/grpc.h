@@ -43,7 +43,8 @@ typedef bool (*grpc_stream_fn)(void *arg, const void *message, size_t len);
 int grpc_stream(struct grpc_channel *channel, const char *method, const ProtobufCMessage *request,
                 grpc_stream_fn fn, void *arg, struct err *err);
 
-/* A unary call without a limit of its own, with fn as for a stream. ERR_TIMEOUT when that has ended it. */
+/* A unary call or a finite stream, without a limit of its own and with fn as above. ERR_TIMEOUT when that has
+ * ended it. */
 int grpc_call_while(struct grpc_channel *channel, const char *method, const ProtobufCMessage *request,
                     grpc_stream_fn fn, void *arg, struct err *err);
 

@@ -374,13 +374,13 @@ static int rt_view_image(struct cri_runtime *rt, const struct cri_view *view,
     Cri__SnapshotRequest request = view_request(view);
     if (!image)
         return CALL(rt, SNAPSHOTS "Mounts", &request, snapshot_response, TIMEOUT_MS, out, err);
-    json_auto_t *info = image_info(image);
-    if (!json_str(info, "chainID"))
+    mem_auto char *top = cri_image_top_layer(image);
+    if (!*top)
         return err_set(err, ERR_INTERNAL, "the runtime does not report the layers of the image");
     Cri__Pair kept = CRI__PAIR__INIT, *labels = &kept;
     kept.key = field("containerd.io/gc.root");
     kept.value = field("katena");
-    request.parent = field(json_str(info, "chainID"));
+    request.parent = top;
     request.labels = &labels;
     request.n_labels = 1;
     return CALL(rt, SNAPSHOTS "View", &request, snapshot_response, TIMEOUT_MS, out, err);
@@ -501,6 +501,12 @@ char *cri_image_user(const Cri__ImageStatusResponse *status)
 {
     json_auto_t *info = image_info(status);
     return mem_strdup(json_str_or_empty(info, "imageSpec", "config", "User"));
+}
+
+char *cri_image_top_layer(const Cri__ImageStatusResponse *status)
+{
+    json_auto_t *info = image_info(status);
+    return mem_strdup(json_str_or_empty(info, "chainID"));
 }
 
 const char *cri_snapshotter(const Cri__ImageFsInfoResponse *info)

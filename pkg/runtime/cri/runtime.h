@@ -130,6 +130,9 @@ const char *cri_pair_get(Cri__Pair *const *pairs, size_t count, const char *key)
 /* The USER of an image, "app", "1000" or "1000:2000"; "": none. The caller's. */
 char *cri_image_user(const Cri__ImageStatusResponse *status);
 
+/* The name of the snapshot with all layers of an image (its chain ID); "": unknown. The caller's. */
+char *cri_image_top_layer(const Cri__ImageStatusResponse *status);
+
 /* What keeps the files of images, "overlayfs"; NULL: the runtime is not containerd. Borrowed. */
 const char *cri_snapshotter(const Cri__ImageFsInfoResponse *info);
 

@@ -1,6 +1,7 @@
 /* See store.h. */
 #include "cri/store.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "cri/grpc.h"
 #include "cri/store.pb-c.h"
@@ -9,6 +10,9 @@
 
 #define IMAGES GRPC_CONTAINERD "images.v1.Images/"
 #define LEASES GRPC_CONTAINERD "leases.v1.Leases/"
+#define SNAPSHOTS GRPC_CONTAINERD "snapshots.v1.Snapshots/"
+#define SNAPSHOT_COMMITTED 3
+#define LIST_TIMEOUT_US INT64_C(10000000)
 #define IDENTITY_LEASE "katena-store"
 #define TIMEOUT_MS 120000
 
@@ -109,6 +113,52 @@ int store_identity(const char *endpoint, char **identity, struct err *err)
         return rc;
     rc = call_named(endpoint, LEASES "Create", IDENTITY_LEASE, &store__lease_list__descriptor, NULL, err);
     return rc && rc != ERR_EXISTS ? rc : read_identity(endpoint, identity, err);
+}
+
+struct snapshot_listing {
+    json_t *snapshots;
+    int64_t deadline_us;
+};
+
+static bool add_snapshots(void *arg, const void *message, size_t len)
+{
+    const struct snapshot_listing *listing = arg;
+    if (!message)
+        return clock_mono_us() < listing->deadline_us;
+    Store__SnapshotList *list = store__snapshot_list__unpack(NULL, len, message);
+    if (!list)
+        return false;
+    for (size_t i = 0; i < list->n_info; i++) {
+        const Store__Snapshot *one = list->info[i];
+        const Store__Timestamp *time = one->created_at;
+        json_t *created =
+            json_sprintf("%jd.%09d", time ? (intmax_t)time->seconds : 0, time ? time->nanos : 0);
+        json_object_set_new(listing->snapshots, one->name,
+                            json_pack("{ss sb so}", "parent", one->parent, "committed",
+                                      one->kind == SNAPSHOT_COMMITTED, "created", created));
+    }
+    protobuf_c_message_free_unpacked(&list->base, NULL);
+    return true;
+}
+
+json_t *store_snapshots(const char *endpoint, const char *snapshotter, struct err *err)
+{
+    Store__SnapshotRequest request = STORE__SNAPSHOT_REQUEST__INIT;
+    json_auto_t *snapshots = json_object();
+    struct snapshot_listing listing = {snapshots, clock_mono_us() + LIST_TIMEOUT_US};
+    request.snapshotter = field(snapshotter);
+    struct grpc_channel *channel = grpc_open(endpoint);
+    int rc = grpc_call_while(channel, SNAPSHOTS "List", &request.base, add_snapshots, &listing, err);
+    grpc_close(channel);
+    return rc ? NULL : json_incref(snapshots);
+}
+
+int store_remove_snapshot(const char *endpoint, const char *snapshotter, const char *name, struct err *err)
+{
+    Store__SnapshotRequest request = STORE__SNAPSHOT_REQUEST__INIT;
+    request.snapshotter = field(snapshotter);
+    request.key = field(name);
+    return call(endpoint, SNAPSHOTS "Remove", &request.base, NULL, err);
 }
 
 bool store_lacks_container(const char *endpoint, const char *id)
