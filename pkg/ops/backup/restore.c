@@ -35,12 +35,17 @@
 
 static const char *const of_a_node[] = {"chain", "pki", "node.json", NULL};
 
+char *restore_path_beside(const struct restore *r, const json_t *volume)
+{
+    return mem_printf("%s/storage/" LOCAL_FROM_BACKUP "/%s", r->data_dir, kube_name(volume));
+}
+
 /* Other nodes may have newer copies of a kept volume, which its holder would replace by what it finds. In a
  * cluster that was restored they have none. */
 static void put_beside(const struct restore *r, json_t *volume)
 {
-    mem_auto char *path = mem_printf("%s/storage/" LOCAL_FROM_BACKUP "/%s", r->data_dir, kube_name(volume));
-    fprintf(r->report, "%s has replicas on other nodes, so its backup is restored to %s\n",
+    mem_auto char *path = restore_path_beside(r, volume);
+    fprintf(r->report, "%s is replicated. Its backup is restored to %s, and used unless a replica is newer\n",
             local_volume_path(volume), path);
     json_set_str(json_object_ensure(json_at(volume, "spec"), "local"), "path", path);
 }

@@ -29,4 +29,7 @@ void restore_begin_cluster(struct restore *restore, const uint8_t chain_id[HASH_
 /* Writes restored.json, and the first node's record into its backup. */
 int restore_remember(const struct restore *restore, struct err *err);
 
+/* Where the backup of a replicated volume waits for the node's decision. The caller's. */
+char *restore_path_beside(const struct restore *r, const json_t *volume);
+
 #endif

@@ -5,6 +5,7 @@
 #include "backup/restore_internal.h"
 
 #include "backup/copy.h"
+#include "base/file.h"
 #include "base/mem.h"
 #include "base/printable.h"
 #include "base/rand.h"
@@ -21,6 +22,7 @@
 #include "volume/volume.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -117,26 +119,43 @@ static int leave_out(struct restore *r, const json_t *volume, struct err *why, s
     return unrestored_mark(local_volume_path(volume), why->message, err);
 }
 
+/* Only with this note does the node use the backup of a replicated volume. time "": removes it. */
+static int note_replicated(const struct restore *r, const json_t *volume, const char *time, struct err *err)
+{
+    mem_auto char *beside = restore_path_beside(r, volume), *file = mem_printf("%s" LOCAL_KEPT_NOTE, beside);
+    json_auto_t *note = json_pack("{ss ss}", "volume", kube_name(volume), "time", time);
+    buf_auto struct buf text = BUF_INIT;
+    if (strcmp(local_volume_path(volume), beside) != 0)
+        return 0;
+    if (!time[0])
+        return unlink(file) == 0 || errno == ENOENT ? 0 : err_set_errno(err, "remove %s", file);
+    json_dump_buf(&text, note);
+    return file_replace_durably(file, text.data, text.len, err);
+}
+
 static int bring_volume(struct restore *r, json_t *volume, const json_t *copy, struct err *err)
 {
     const json_t *claim = json_at(volume, "spec", "claimRef");
-    char time[TIMEFMT_MAX];
+    char time[TIMEFMT_MAX] = "";
     struct err why;
+    if (note_replicated(r, volume, "", err)) /* of an earlier attempt */
+        return err->code;
     if ((copy && set_image_aside(r, volume, &why)) || make_volume(volume, &why))
         return leave_out(r, volume, &why, err);
     int rc = fill_volume(r, volume, copy, &why);
     if (rc)
         return is_about_target(rc) ? (*err = why).code : leave_out(r, volume, &why, err);
     unrestored_clear(local_volume_path(volume)); /* of an earlier attempt */
-    timefmt_seconds(time, json_int_or(0, copy, "time") / 1000000);
+    if (copy)
+        timefmt_seconds(time, json_int_or(0, copy, "time") / 1000000);
     fprintf(r->report, "volume of %s/%s: %s%s\n", json_str_or_empty(claim, "namespace"),
             json_str_or_empty(claim, "name"),
             copy ? "restored to "
             : !restore_is_free(local_volume_path(volume))
                 ? "unchanged, the backup has no copy of it from before that time"
                 : "EMPTY, the backup has no copy of it from before that time",
-            copy ? time : "");
-    return 0;
+            time);
+    return note_replicated(r, volume, time, err);
 }
 
 struct sized_volume {

@@ -173,8 +173,10 @@ static int play_part(struct kept_pass *p, struct err *err)
     kept->at_rest = false;
     deadline_set(kept->deadline, DEADLINE_NONE);
     kept_flush_skip(p);
-    if (goes_on(volume))
-        return kept_end_pods_left_behind(p, err) ?: kept_mind_copy(p, err) ?: kept_check_space(p, err) ?: kept_take_over(p, err);
+    if (goes_on(volume)) {
+        int rc = kept_end_pods_left_behind(p, err) ?: kept_mind_copy(p, err) ?: kept_use_backup(p, err);
+        return rc ?: kept_check_space(p, err) ?: kept_take_over(p, err);
+    }
     kept_release_space(kept);
     if (!over)
         return kept_mind_copy(p, err);
@@ -309,6 +311,8 @@ int64_t kept_pass(struct kept *kept)
     rc = rc ?: act_for_agent(&p, &err);
     if (!rc && stores)
         rc = kept_convert(&p, &err) ?: retained_mind(&p, &err) ?: kept_mind_strays(&p, &err);
+    if (!rc && stores)
+        rc = kept_drop_backup(&p, &err);
     note_outcome(&p, rc, &err);
     bool gone = !offline && !p.view.volume && p.due_us == RECONCILE_NEVER;
     kept_pass_clear(&p);

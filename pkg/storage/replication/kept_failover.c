@@ -294,7 +294,7 @@ int kept_end_pods_left_behind(struct kept_pass *p, struct err *err)
  * was restored to it, or the node has joined after the last copy. */
 static int64_t wait_for_own_directory_us(const struct kept_pass *p)
 {
-    mem_auto char *restored = mem_printf("%s/" LOCAL_FROM_BACKUP "/%s", p->keep->root, p->kept->name);
+    mem_auto char *restored = kept_backup_path(p);
     int64_t copied_us = kube_time(json_str(kept_newest_copy(&p->view), "time"));
     bool is_new_disk = !access(restored, F_OK) ||
                        (copied_us && kube_created(json_at(p->view.nodes, p->keep->node)) > copied_us);

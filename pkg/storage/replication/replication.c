@@ -221,8 +221,10 @@ static void wake(struct replication *k, const char *name, const json_t *volume)
 static void wake_for_disk(struct replication *k)
 {
     json_auto_t *shelves = blob_shelves(k->blobs, ""), *notes = kept_notes(k->root, NULL);
+    mem_auto char *backups = mem_printf("%s/" LOCAL_FROM_BACKUP, k->root);
     const char *path;
     json_t *note;
+    json_object_update_new(notes, kept_notes(backups, NULL));
     for (size_t i = 0; i < json_array_size(shelves); i++) {
         const char *shelf = json_string_value(json_array_get(shelves, i));
         if (!strncmp(shelf, KEPT_SHELF, strlen(KEPT_SHELF)))

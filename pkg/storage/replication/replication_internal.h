@@ -17,6 +17,7 @@
  *     kept_agents.c         agents as secondaries; replica_records.c and agent_store.c are on their side
  *     kept_rights_plan.c    what agents may do
  *     kept_failover.c       failover to a secondary
+ *     kept_backup.c         the backup of a volume whose node has lost its disk
  *     kept_stale.c          a directory that is older than the copies
  *     kept_stray.c          a directory that the volume no longer points to
  *     split_brain*.c        which replica survives a partition, using baseline.c
@@ -289,6 +290,15 @@ int kept_reconcile_agents(struct kept_pass *p, struct err *err);
 void kept_delete_from_agents(struct kept_pass *p);
 int kept_serve_agent_blobs(void *keep, const json_t *question, struct sink answer, struct err *err);
 int kept_serve_agent_check(void *keep, const json_t *question, struct sink answer, struct err *err);
+
+/* ---- kept_backup.c ---- */
+
+char *kept_backup_path(const struct kept_pass *p); /* the caller's */
+/* For a volume without its directory: lists the backup as this node's copy, unless a member has a newer one.
+ */
+int kept_use_backup(struct kept_pass *p, struct err *err);
+/* Removes the backup once the volume has a directory on this or a live node, or is gone. */
+int kept_drop_backup(struct kept_pass *p, struct err *err);
 
 /* ---- kept_stale.c ---- */
 

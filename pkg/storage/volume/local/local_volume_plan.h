@@ -38,13 +38,15 @@ int local_volume_keeping(const json_t *volume, struct local_keeping *out, struct
 void local_volume_set_keeping(json_t *volume, const json_t *class);
 /* Appended to the path of a replicated volume's directory: its note (replication/kept_plan.h). */
 #define LOCAL_KEPT_NOTE ".kept"
-#define LOCAL_FROM_BACKUP \
-    "from-backup" /* has what a restore has found of replicated volumes, by their names */
 /* Likewise: replication/baseline.h, replication/retained_swap.c, claim_volume_lock. */
 #define LOCAL_BASELINE ".baseline"
 #define LOCAL_SWAP_JOURNAL ".swap"
 #define LOCAL_LOCK ".lock"
 #define LOCAL_CONVERTING ".converting" /* replication/convert.c */
+
+/* The folder with what a restore has found of replicated volumes, by their names (replication/kept_backup.c).
+ */
+#define LOCAL_FROM_BACKUP "from-backup"
 
 /* Leaves space for those endings, and for those of temporary files. */
 #define LOCAL_DIRECTORY_NAME_MAX (NAME_MAX - 32)
