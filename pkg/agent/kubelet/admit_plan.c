@@ -105,6 +105,10 @@ struct admit_refusal admit_plan(const json_t *pod, const struct admit_view *view
     for (size_t i = 0; i < json_array_size(view->others); i++)
         if (share_a_port(pod, json_array_get(view->others, i)))
             return PREDICATE("NodePorts", "didn't have free ports for the requested pod ports");
+    json_auto_t *ingress_ports = network_ingress_ports(view->node);
+    if (network_ingress_blocks(ingress_ports, pod))
+        return PREDICATE("NodePorts",
+                         "didn't have free ports for the requested pod ports (in use by the ingress)");
     if (!placement_tolerates(pod, json_at(view->node, "spec", "taints"), true))
         return PREDICATE("TaintToleration", "had taints that the pod didn't tolerate");
     return (struct admit_refusal){0};

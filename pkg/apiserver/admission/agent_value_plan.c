@@ -88,6 +88,7 @@ int agent_check_size(const char *resource, const json_t *object, const json_t *o
 static const struct json_shape node_annotations[] = {
     {NETWORK_LINK, JSON_SHAPE_TEXT, .max = 1024},
     {NETWORK_INGRESS_PORTS, JSON_SHAPE_TEXT, .max = 1024},
+    {NETWORK_INGRESS_YIELDS, JSON_SHAPE_TEXT, .max = 1024},
     {NETWORK_GATEWAY_PORTS, JSON_SHAPE_TEXT, .max = 2048},
     {NEEDS_OWN_NODE, JSON_SHAPE_TEXT, .max = 512},
     {NEEDS_SYSCTLS, JSON_SHAPE_TEXT, .max = 16384},

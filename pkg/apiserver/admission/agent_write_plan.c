@@ -128,7 +128,7 @@ static bool may_annotate(const char *key, const void *node)
     size_t len = json_string_length(json_at(node, "metadata", "annotations", key));
     if (!strcmp(key, NETWORK_BALANCER)) /* the ports of a server, which Services cannot have */
         return !len;
-    if (is_listed(key, LIST(NETWORK_INGRESS_PORTS, NETWORK_GATEWAY_PORTS)))
+    if (is_listed(key, LIST(NETWORK_INGRESS_PORTS, NETWORK_GATEWAY_PORTS, NETWORK_INGRESS_YIELDS)))
         return node_is_allowed(node, AGENT_ALLOW_INGRESS) || !kube_annotation(node, key);
     return is_listed(key, LIST(NEEDS_OWN_NODE, NEEDS_SYSCTLS, NETWORK_LINK, PARTITION_PROBE,
                                NODE_BILLING_DOWNTIME, NODE_BILLING_USAGE, NODE_BILLING_SIGNATURE,

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "helpers/network.h"
 #include "helpers/node_features.h"
 
 #include <stdio.h>
@@ -137,6 +138,8 @@ static enum sched_fit fit_as_it_is(const struct sched_attempt *a, const struct s
 {
     const char *reason = node_refuses(node, a);
     bool resolvable = false;
+    if (!reason && a->facts->ports && network_ingress_blocks(node->ingress_ports, a->pod))
+        reason = "node(s) didn't have free ports for the requested pod ports (in use by the ingress)";
     if (!reason && !ports_free(node, a->facts)) {
         reason = "node(s) didn't have free ports for the requested pod ports";
         resolvable = true;

@@ -34,6 +34,7 @@ void sched_node_free(struct sched_node *n)
     json_decref(n->taints);
     json_decref(n->allocatable_json);
     json_decref(n->told);
+    json_decref(n->ingress_ports);
     json_decref(n->ports);
     json_decref(n->disks);
     free(n->images);
@@ -163,6 +164,7 @@ struct sched_node *sched_node_trial(const struct sched_node *node)
     json_incref(n->taints);
     json_incref(n->allocatable_json);
     json_incref(n->told);
+    json_incref(n->ingress_ports);
     json_incref(n->allocatable.extended);
     n->requested.extended = json_copy(node->requested.extended);
     n->ports = json_copy(node->ports);
@@ -178,8 +180,10 @@ static void node_load(struct sched_node *n, const json_t *node)
     json_decref(n->taints);
     json_decref(n->allocatable_json);
     json_decref(n->told);
+    json_decref(n->ingress_ports);
     sched_resources_free(&n->allocatable);
     n->told = needs_told(node);
+    n->ingress_ports = network_ingress_ports(node);
     n->labels = json_incref(json_at(node, "metadata", "labels"));
     n->taints = json_incref(json_at(node, "spec", "taints"));
     n->allocatable_json = json_incref(json_at(node, "status", "allocatable"));
@@ -232,8 +236,9 @@ bool sched_model_set_node(struct sched_model *m, const json_t *node)
     if (found) {
         struct sched_node *n = m->nodes[at];
         sched_images_set(m, n, json_at(node, "status", "images"));
-        json_auto_t *told = needs_told(node);
-        if (json_equal(n->told, told) && kube_equal(n->labels, json_at(node, "metadata", "labels")) &&
+        json_auto_t *told = needs_told(node), *ingress_ports = network_ingress_ports(node);
+        if (json_equal(n->told, told) && kube_equal(n->ingress_ports, ingress_ports) &&
+            kube_equal(n->labels, json_at(node, "metadata", "labels")) &&
             kube_equal(n->taints, json_at(node, "spec", "taints")) &&
             kube_equal(n->allocatable_json, json_at(node, "status", "allocatable")) &&
             n->unschedulable == json_bool_at(node, "spec", "unschedulable"))

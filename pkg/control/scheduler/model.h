@@ -48,7 +48,8 @@ struct sched_node {
     json_t *labels; /* NULL: none. Owned, as are the next two */
     json_t *taints;
     json_t *allocatable_json;
-    json_t *told; /* what it can, for needs_unmet; owned */
+    json_t *told;          /* what it can, for needs_unmet; owned */
+    json_t *ingress_ports; /* of network_ingress_ports; owned */
     bool unschedulable;
     bool unreachable; /* from this node; the model's owner keeps it up to date */
     struct sched_resources allocatable;

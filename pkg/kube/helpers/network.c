@@ -7,6 +7,7 @@
 #include "codec/json_texts.h"
 #include "helpers/node_features.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -129,6 +130,33 @@ json_t *network_node_ports(const json_t *node)
             json_array_append_new(ports, json_pack("{ss ss si}", "use", rows[i].name, "protocol",
                                                    rows[i].protocol, "port", rows[i].first));
     return ports;
+}
+
+json_t *network_ingress_ports(const json_t *node)
+{
+    json_auto_t *ports = network_split(kube_annotation(node, NETWORK_INGRESS_PORTS));
+    json_auto_t *gateways = network_split(kube_annotation(node, NETWORK_GATEWAY_PORTS));
+    json_array_extend(ports, gateways);
+    if (!json_array_size(ports))
+        return NULL;
+    return json_pack("{sO so}", "ports", ports, "yields",
+                     network_split(kube_annotation(node, NETWORK_INGRESS_YIELDS)));
+}
+
+bool network_ingress_blocks(const json_t *ingress_ports, const json_t *pod)
+{
+    if (!ingress_ports || json_has_text(json_at(ingress_ports, "yields"), kube_namespace(pod)))
+        return false;
+    json_auto_t *ports = network_pod_ports(pod);
+    for (size_t i = 0; i < json_array_size(ports); i++) {
+        const json_t *port = json_array_get(ports, i);
+        char number[12];
+        snprintf(number, sizeof(number), "%d", (int)json_int_or(0, port, "hostPort"));
+        if (!strcmp(json_str(port, "protocol") ?: "TCP", "TCP") &&
+            json_has_text(json_at(ingress_ports, "ports"), number))
+            return true;
+    }
+    return false;
 }
 
 json_t *network_split(const char *list)

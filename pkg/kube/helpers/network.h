@@ -15,6 +15,9 @@
 #define NETWORK_INGRESS_PORTS "katena.io/ingress-ports"
 /* In the same form, the ports on which it serves Gateways. */
 #define NETWORK_GATEWAY_PORTS "katena.io/gateway-ports"
+/* Of a Node: the namespaces, with commas, whose pods have had one of the ingress' ports before it. Their next
+ * pods may take such a port back, as after a rollout. */
+#define NETWORK_INGRESS_YIELDS "katena.io/ingress-yields-to"
 /* The label of a Service that only the nodes with the same label serve, and never an address pool. */
 #define NETWORK_NODE_POOL "svccontroller.k3s.cattle.io/lbpool"
 /* Of a Node that sends answers back through the node that a connection came by: its Ethernet address, or
@@ -73,6 +76,11 @@ json_t *network_pod_ports(const json_t *pod);
 /* The ports that a Node shows to be reserved (base/ports.h), besides those of its ingress and those that all
  * nodes reserve: a new array of {use, protocol, port}. */
 json_t *network_node_ports(const json_t *node);
+
+/* What a Node says about the ports of its ingress, for network_ingress_blocks: a new object, or NULL. */
+json_t *network_ingress_ports(const json_t *node);
+/* Whether a pod asks for a host port that this ingress has and does not give up to it. */
+bool network_ingress_blocks(const json_t *ingress_ports, const json_t *pod);
 
 /* The texts between commas, in a new array; list may be NULL. */
 json_t *network_split(const char *list);

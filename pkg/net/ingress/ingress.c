@@ -94,7 +94,8 @@ static void hindered(struct pass *p, int port, const char *reason, const char *m
     }
 }
 
-/* The node ports of Gateways are the only ones that no Service or pod may take. */
+/* A port belongs to whoever had it first. The Node's annotations keep Services and pods from those that the
+ * ingress has, so a taker was earlier, or is of a namespace to which the ingress yields. */
 static bool can_have(struct pass *p, int port, bool has_it)
 {
     const bool yields = is_shared(port) || ingress_plan_is_entry_point(&p->plan, port);

@@ -177,4 +177,9 @@ char *ingress_port_taker(const struct ingress_world *world, const char *node, in
 /* The same for an entry point that is not open yet, which also yields to node ports and external IPs. */
 char *ingress_entry_point_taker(const struct ingress_world *world, const char *node, int port);
 
+/* This Node's NETWORK_INGRESS_YIELDS, with the namespaces added whose pods have one of the plan's ports now.
+ * The caller frees the text, which may be empty. */
+char *ingress_yields_to(const struct ingress_world *world, const struct ingress_plan *plan,
+                        const json_t *node);
+
 #endif

@@ -6,7 +6,10 @@
 #include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
+#include "codec/json_texts.h"
 #include "ingress/gateway/addresses.h"
+
+#define YIELDS_MAX 15 /* namespaces; an agent's annotation may have 1,024 bytes */
 
 /* Whether some item of a list has this member. */
 static bool has(const json_t *list, const char *member, const char *value)
@@ -133,14 +136,13 @@ static bool has_port(const json_t *ports, const char *member, int number)
 
 bool ingress_pod_takes(const json_t *pod, int port)
 {
-    size_t i;
-    const json_t *container;
-    json_array_foreach(json_at(pod, "spec", "containers"), i, container)
-    {
-        if (has_port(json_at(container, "ports"), "hostPort", port))
-            return !kube_pod_terminal(pod);
-    }
-    return false;
+    json_auto_t *ports = network_pod_ports(pod);
+    return has_port(ports, "hostPort", port) && !kube_pod_terminal(pod);
+}
+
+static bool is_admitted(const json_t *pod)
+{
+    return json_str(pod, "status", "startTime");
 }
 
 /* Where the nodes are its load balancer, a port that its owner adds to the spec is the Service's only once
@@ -169,12 +171,45 @@ char *ingress_port_taker(const struct ingress_world *world, const char *node, in
         if (service_takes(object, json_object_get(world->objects[INGRESS_NODES], node), port))
             return mem_printf("Service %s", key);
     }
+    json_auto_t *held = network_ingress_ports(json_object_get(world->objects[INGRESS_NODES], node));
     json_object_foreach(world->objects[INGRESS_PODS], key, object)
     {
-        if (ingress_pod_takes(object, port))
+        /* The kubelet is going to reject a new pod that the ingress blocks. */
+        if (ingress_pod_takes(object, port) && (is_admitted(object) || !network_ingress_blocks(held, object)))
             return mem_printf("pod %s", key);
     }
     return NULL;
+}
+
+static bool has_ingress_port(const struct ingress_plan *plan, const json_t *pod)
+{
+    json_auto_t *ports = network_pod_ports(pod);
+    for (size_t i = 0; i < json_array_size(ports); i++) {
+        const int port = (int)json_int_or(0, json_array_get(ports, i), "hostPort");
+        if ((port == INGRESS_HTTP_PORT || port == INGRESS_HTTPS_PORT ||
+             ingress_plan_is_entry_point(plan, port)) &&
+            ingress_pod_takes(pod, port))
+            return true;
+    }
+    return false;
+}
+
+char *ingress_yields_to(const struct ingress_world *world, const struct ingress_plan *plan,
+                        const json_t *node)
+{
+    json_auto_t *names = network_split(kube_annotation(node, NETWORK_INGRESS_YIELDS));
+    buf_auto struct buf list = BUF_INIT;
+    const char *key;
+    const json_t *pod;
+    json_object_foreach(world->objects[INGRESS_PODS], key, pod)
+    {
+        if (is_admitted(pod) && has_ingress_port(plan, pod) && json_array_size(names) < YIELDS_MAX &&
+            !json_has_text(names, kube_namespace(pod)))
+            json_array_append_new(names, json_string(kube_namespace(pod)));
+    }
+    for (size_t i = 0; i < json_array_size(names); i++)
+        buf_printf(&list, "%s%s", i ? "," : "", json_or_empty_(json_array_get(names, i)));
+    return mem_strdup(buf_str(&list));
 }
 
 static bool is_external_ip_of(const json_t *service, const json_t *node)

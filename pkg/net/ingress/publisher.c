@@ -98,13 +98,18 @@ static void note_ports(struct pass *p)
     json_t *nodes = p->of->world.objects[INGRESS_NODES], *node = json_object_get(nodes, p->pub->node),
            *changed = NULL;
     list_ports(p->of, &own, &gateways);
-    if (node && (strcmp(kube_annotation(node, NETWORK_INGRESS_PORTS) ?: "", buf_str(&own)) != 0 ||
-                 strcmp(kube_annotation(node, NETWORK_GATEWAY_PORTS) ?: "", buf_str(&gateways)) != 0))
-        patch(p, &kube_nodes, NULL, node,
-              json_pack("{s{s{ss? ss?}}}", "metadata", "annotations", NETWORK_INGRESS_PORTS,
-                        own.len ? own.data : NULL, NETWORK_GATEWAY_PORTS,
-                        gateways.len ? gateways.data : NULL),
-              &changed);
+    mem_auto char *yields = ingress_yields_to(&p->of->world, &p->of->plan, node);
+    const char *const wanted[][2] = {{NETWORK_INGRESS_PORTS, buf_str(&own)},
+                                     {NETWORK_GATEWAY_PORTS, buf_str(&gateways)},
+                                     {NETWORK_INGRESS_YIELDS, yields}};
+    json_auto_t *changes = json_object();
+    for (size_t i = 0; node && i < sizeof(wanted) / sizeof(*wanted); i++) {
+        const char *key = wanted[i][0], *value = wanted[i][1];
+        if (strcmp(kube_annotation(node, key) ?: "", value) != 0)
+            json_object_set_new(changes, key, *value ? json_string(value) : json_null());
+    }
+    if (json_object_size(changes))
+        patch(p, &kube_nodes, NULL, node, json_pack("{s{sO}}", "metadata", "annotations", changes), &changed);
     if (changed)
         json_object_set_new(nodes, p->pub->node, changed);
 }

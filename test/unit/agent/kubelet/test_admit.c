@@ -29,6 +29,21 @@ static void test_host_ports(void **state)
     expect(view, "'spec':{'initContainers':[{'ports':[{'hostPort':80,'protocol':'TCP'}]}]}", "");
 }
 
+static void test_ports_of_the_ingress(void **state)
+{
+    (void)state;
+    json_auto_t *node = jq("{'metadata':{'annotations':{'katena.io/ingress-ports':'80,443',"
+                           "'katena.io/gateway-ports':'30080','katena.io/ingress-yields-to':'a,edge'}}}");
+    const struct admit_view view = {.node = node};
+    expect(view, "'metadata':{'namespace':'edg'}," PORT("'hostPort':443,'protocol':'TCP'"), "NodePorts");
+    expect(view, "'metadata':{'namespace':'edge'}," PORT("'hostPort':443,'protocol':'TCP'"), "");
+    expect(view, PORT("'hostPort':30080,'protocol':'TCP'"), "NodePorts");
+    expect(view, PORT("'hostPort':443,'protocol':'UDP'"), "");
+    expect(view, PORT("'hostPort':44,'protocol':'TCP'"), "");
+    expect(view, "'spec':{'initContainers':[{'restartPolicy':'Always','ports':[{'hostPort':80}]}]}",
+           "NodePorts");
+}
+
 static void test_too_many_host_ports(void **state)
 {
     (void)state;
@@ -90,6 +105,7 @@ static void test_cdi(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_host_ports),
+    cmocka_unit_test(test_ports_of_the_ingress),
     cmocka_unit_test(test_too_many_host_ports),
     cmocka_unit_test(test_labels_and_taints),
     cmocka_unit_test(test_pressure),
