@@ -39,7 +39,14 @@ begin_mistake() {
         ;;
     esac
 }
-end_mistake() { on "$ADMIN" katena undo -n shop "$MISTAKE" --yes --timeout "${PATIENCE}s"; }
+undo_mistake() { on "$ADMIN" katena undo -n shop "$MISTAKE" --yes --timeout "${PATIENCE}s"; }
+# A node that has missed the deletion retains its volumes.
+end_mistake() {
+    local volume
+    ! undo_mistake | tee undone || return 0
+    grep -Po 'katena volume swap \K[^`]+' undone | sort -u >retained
+    for volume in $(<retained); do on "$ADMIN" katena volume swap "$volume"; done
+}
 
 # ---- maintenance ----
 

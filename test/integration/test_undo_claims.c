@@ -5,6 +5,7 @@
 #include "base/file.h"
 #include "cluster/volume_trash.h"
 #include "object/storage.h"
+#include "replication/retained_plan.h"
 #include "volume/local/local_volume_plan.h"
 #include "volume/local/local_volumes.h"
 #include "volume/trash/trash.h"
@@ -138,6 +139,27 @@ static void test_the_plan_warns_before_it_deletes_a_claim_and_that_can_be_undone
     eventually(!exists(&claims, ns, "data") && !exists(&volumes, NULL, volume_name));
     undo(json_object());
     assert_data_is_back();
+}
+
+static void test_data_that_a_node_has_retained_is_not_called_gone(void **state)
+{
+    (void)state;
+    provision();
+    struct change change = delete_and_retain();
+    json_auto_t *volume = get(&volumes, NULL, volume_name),
+                *why = jq("{'reason':'" RETAINED_CLAIM_DELETED "'}");
+    retained_mark(volume, why, volume_name);
+    json_object_update_new(json_at(volume, "spec", "claimRef"),
+                           jq("{'name':'data-left-123456','uid':'other'}"));
+    json_object_del(json_at(volume, "metadata"), "resourceVersion");
+    patch(&volumes, NULL, NULL, volume_name, json_incref(volume));
+
+    undo(by_id(change));
+    assert_volume("retained");
+    mem_auto char *advice = mem_printf("use, run `katena volume swap %s`", volume_name);
+    assert_contains(item_text("steps", "data", "message"), advice);
+    assert_false(is_complete());
+    assert_true(has_phase(&claims, "data", "Pending"));
 }
 
 static void test_a_tenant_gets_a_retained_volume_back(void **state)
@@ -441,6 +463,7 @@ static const struct CMUnitTest tests[] = {
     UNDO_TEST(test_a_deleted_namespace_comes_back_with_its_data),
     UNDO_TEST(test_the_plan_warns_before_it_deletes_a_claim_and_that_can_be_undone),
     UNDO_TEST(test_a_tenant_gets_a_retained_volume_back),
+    UNDO_TEST(test_data_that_a_node_has_retained_is_not_called_gone),
     UNDO_TEST(test_a_volume_that_another_claim_has_got_is_not_taken),
     UNDO_TEST(test_a_claim_whose_data_is_gone_stays_pending),
     UNDO_TEST(test_an_undo_is_repeated_when_the_node_of_the_volume_is_back),

@@ -20,6 +20,7 @@ static const struct {
                                    "stays Pending until you repeat the undo"},
     [VOLUME_GONE] = {"gone", "its data is gone, so the claim stays Pending. Fill it from a backup with "
                              "`katena restore pvc/NAME`, or delete it to begin with an empty volume"},
+    [VOLUME_RETAINED] = {"retained", NULL},
     [VOLUME_BESIDE] = {"restored", NULL},
 };
 
@@ -79,11 +80,25 @@ static char *describe_data_beside(const struct step *step)
     return mem_printf("its data comes back in a second claim, %s", step->beside);
 }
 
+/* A claim cannot change the volume that it names. */
+static char *describe_retained_data(const struct step *step)
+{
+    const char *name = kube_name(step->volume);
+    bool names_another =
+        !step->beside && strcmp(name, json_str_or_empty(step->facts.deleted, "spec", "volumeName")) != 0;
+    return mem_printf(
+        "its node was disconnected during the deletion, and has retained the data. To put it into use, "
+        "%srun `katena volume swap %s`",
+        names_another ? "delete the claim again, and " : "", name);
+}
+
 static json_t *describe_step(const struct step *step)
 {
     const struct step_decision *decision = &step->decision;
     bool is_claim = step_is_claim(step);
-    mem_auto char *beside = step->beside ? describe_data_beside(step) : NULL;
+    mem_auto char *data = step->volume_state == VOLUME_RETAINED ? describe_retained_data(step)
+                          : step->beside                        ? describe_data_beside(step)
+                                                                : NULL;
     json_t *item = undo_describe_key(&step->write->key);
     buf_auto struct buf text = BUF_INIT;
     if (decision->action == STEP_UPDATE)
@@ -102,7 +117,7 @@ static json_t *describe_step(const struct step *step)
     add_clause(&text, decision->reason);
     add_list(&text, decision->reason ? "fields:" : "changed later, and kept:", decision->conflicts);
     add_clause(&text, step->volume_error);
-    add_clause(&text, beside ?: volume_states[step->volume_state].text);
+    add_clause(&text, data ?: volume_states[step->volume_state].text);
     add_clause(&text, step->earlier_data);
     json_set_str(item, "kind", json_str_or_empty(step_sample(step), "kind"));
     json_object_update_new(item, json_pack("{ss ss* sO* ss* ss*}", "action", actions[decision->action],
@@ -176,7 +191,7 @@ json_t *undo_describe(const struct undo *undo)
         writes |= step_writes(step) || step->volume_state == VOLUME_RELEASED ||
                   step->volume_state == VOLUME_IN_TRASH;
         complete &= action != STEP_CONFLICT && !json_array_size(step->decision.conflicts) && !step->error &&
-                    step->volume_state != VOLUME_GONE && step->volume_state != VOLUME_UNKNOWN &&
+                    !step_lacks_data(step) &&
                     (action != STEP_LOST || step->write->actor == HISTORY_CONTROLLER);
     }
     complete &= writes || !json_array_size(undo->pod_steps); /* after writes, the recovery judges the pods */

@@ -102,9 +102,7 @@ static bool can_recover(const struct undo *undo)
     const struct step *step;
     undo_each_step(undo, step)
     {
-        bool lacks_data =
-            !step->beside && (step->volume_state == VOLUME_GONE || step->volume_state == VOLUME_UNKNOWN);
-        if (step->error || (lacks_data && !undo->replaces_pods))
+        if (step->error || (!step->beside && step_lacks_data(step) && !undo->replaces_pods))
             return false;
     }
     return true;

@@ -34,7 +34,9 @@ enum volume_state {
     VOLUME_IN_TRASH,
     VOLUME_UNKNOWN, /* its node does not answer, or has not finished deleting it */
     VOLUME_GONE,
-    VOLUME_BESIDE, /* the claim `beside` has it already */
+    VOLUME_RETAINED, /* its node has retained it for an administrator's decision; `volume` is the retained one
+                      */
+    VOLUME_BESIDE,   /* the claim `beside` has it already */
 };
 
 struct step {
@@ -54,6 +56,13 @@ struct step {
     char *error;        /* why it has failed */
     bool queued;        /* apply.c has yet to write it */
 };
+
+/* Whether the claim cannot get its data from this undo. */
+static inline bool step_lacks_data(const struct step *step)
+{
+    return step->volume_state == VOLUME_GONE || step->volume_state == VOLUME_UNKNOWN ||
+           step->volume_state == VOLUME_RETAINED;
+}
 
 struct undo {
     const struct undo_caller *caller;

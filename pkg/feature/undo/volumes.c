@@ -28,12 +28,32 @@ static const char *claim_uid(const json_t *volume)
 }
 
 /* The claim may have been brought back and deleted again since. */
-static bool was_bound_to(const json_t *volume, const struct step *step)
+static bool had_uid(const struct step *step, const char *uid)
 {
     for (const struct write *write = step->write; write; write = write->newer)
-        if (!strcmp(write->uid, claim_uid(volume)))
+        if (!strcmp(write->uid, uid))
             return true;
     return false;
+}
+
+/* A node retains a volume whose claim was deleted without its knowledge, and an agent may give it a new name.
+ */
+static json_t *find_retained(const struct undo *undo, const struct step *step)
+{
+    json_auto_t *all = NULL;
+    json_t *volume;
+    size_t i;
+    client_list(undo->system, &volumes, NULL, STORAGE_RETAINED, NULL, &all, &(struct err){0});
+    json_array_foreach(all, i, volume)
+    {
+        json_auto_t *record = retained_record(volume);
+        if (storage_awaits_decision(volume) &&
+            !strcmp(json_str_or_empty(record, "reason"), RETAINED_CLAIM_DELETED) &&
+            !strcmp(json_str_or_empty(volume, "spec", "claimRef", "namespace"), step->write->key.namespace) &&
+            had_uid(step, json_str_or_empty(record, "claimUID")))
+            return json_incref(volume);
+    }
+    return NULL;
 }
 
 static bool is_being_reclaimed(const json_t *volume)
@@ -67,7 +87,7 @@ static enum volume_state look_up(const struct undo *undo, struct step *step, str
              !strcmp(claim_uid(live), json_str_or_empty(undo->uids, kube_uid(step->facts.deleted)))))
             return VOLUME_NONE;
     }
-    if (!was_bound_to(step->volume, step))
+    if (!had_uid(step, claim_uid(step->volume)))
         return VOLUME_GONE;
     if (live)
         return is_being_reclaimed(live) ? VOLUME_UNKNOWN : VOLUME_RELEASED;
@@ -155,6 +175,13 @@ static int find_volume(struct undo *undo, struct step *step, int64_t deadline_us
     do
         step->volume_state = look_up(undo, step, &why);
     while (step->volume_state == VOLUME_UNKNOWN && undo_pause(undo, deadline_us));
+    json_t *retained =
+        step->volume_state == VOLUME_GONE || retained_is(step->volume) ? find_retained(undo, step) : NULL;
+    if (retained) {
+        json_decref(step->volume);
+        step->volume = retained;
+        step->volume_state = VOLUME_RETAINED;
+    }
     if (why.code && (step->volume_state == VOLUME_UNKNOWN || step->volume_state == VOLUME_GONE))
         step->volume_error = mem_strdup(why.message);
     return 0;
