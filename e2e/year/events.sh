@@ -5,7 +5,7 @@
 
 # shellcheck disable=SC2034 # year.sh draws from them
 KINDS=(release release mistake mistake upgrade upgrade upgrade reboot reboot power_cut power_cut power_cut cable full_disk dead_disk
-    old_image renumbering firewall_reload new_node retirement certificates)
+    old_image renumbering firewall_reload new_node retirement certificates expiry)
 SPARE=4
 
 is_upgraded() { [ "${PROGRAM[$1]}" = "$NEW_PACKAGE" ]; }
@@ -47,6 +47,16 @@ end_mistake() {
     grep -Po 'katena volume swap \K[^`]+' undone | sort -u >retained
     for volume in $(<retained); do on "$ADMIN" katena volume swap "$volume"; done
 }
+
+# Nobody has renewed the shop's certificate. This is a fault of node 0 too.
+may_expiry() { is_calm; }
+has_expired() { ! openssl x509 -in tls.crt -noout -checkend 0; }
+begin_expiry() {
+    renew_shop_certificate 10
+    wait_for 30 has_expired
+    check_reported expired
+}
+end_expiry() { renew_shop_certificate; }
 
 # ---- maintenance ----
 

@@ -44,9 +44,13 @@ tell_clients() {
     mv addresses.new addresses
 }
 
+# renew_shop_certificate [SECONDS]: one of 90 days, of which only so many seconds may be left.
 renew_shop_certificate() {
-    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout tls.key -out tls.crt -days 90 \
-        -subj "/CN=shop $EVENT" -addext subjectAltName=DNS:shop.test 2>/dev/null
+    local life=$((90 * 86400))
+    [ -e clock.so ] || gcc -shared -fPIC -O2 -o clock.so "$ROOT/e2e/fakes/clock.c"
+    python3 -c 'import struct, sys; sys.stdout.buffer.write(struct.pack("q", int(sys.argv[1]) * 10**6))' $((${1:-$life} - life)) >offset
+    CLOCK_AHEAD=offset LD_PRELOAD=$PWD/clock.so openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout tls.key \
+        -out tls.crt -days 90 -subj "/CN=shop $EVENT $SECONDS" -addext subjectAltName=DNS:shop.test 2>/dev/null
     cat tls.crt >>trusted.crt
     shop create secret tls tls --cert "$PWD/tls.crt" --key "$PWD/tls.key" --dry-run=client -o yaml | shop apply -f -
 }
@@ -152,7 +156,7 @@ begin_event() {
     local nodes=("${!ROLE[@]}") kind node
     draw ${#KINDS[@]} && kind=${KINDS[DRAWN]}
     draw ${#nodes[@]} && node=${nodes[DRAWN]}
-    [ "$kind" != mistake ] || node=0
+    [[ $kind != mistake && $kind != expiry ]] || node=0
     "may_$kind" "$node" || return 0
     say "event $((++EVENT)): $kind, node $node; lasting: ${FAULT[*]:-nothing}"
     if declare -F "end_$kind" >/dev/null; then FAULT[node]=$kind FAULT_SINCE[node]=$SECONDS; fi
@@ -161,12 +165,12 @@ begin_event() {
     if [ ${#FAULT[@]} = 0 ] && { ((DRAWN)) || [[ $kind != release && $kind != firewall_reload ]]; }; then check_recovered; fi
 }
 
-# An undo and the replacement of a machine wait until the other nodes are back.
+# An undo, a renewal and the replacement of a machine wait until the other nodes are back.
 end_event() {
     local nodes=("${!FAULT[@]}") node kind
     draw ${#nodes[@]} && node=${nodes[DRAWN]}
     kind=${FAULT[node]}
-    [[ ${#nodes[@]} = 1 || ($kind != mistake && $kind != dead_disk) ]] || return 0
+    [[ ${#nodes[@]} = 1 || ($kind != mistake && $kind != expiry && $kind != dead_disk) ]] || return 0
     say "the end of $kind, node $node"
     find_admin || true
     "end_$kind" "$node"
