@@ -190,9 +190,7 @@ static json_t *swap_result(const char *outcome, const json_t *volume, const json
 static void set_given_back(json_t *volume, const json_t *with)
 {
     json_t *spec = json_object_get(volume, "spec");
-    retained_unmark(volume);
-    json_object_del(json_at(volume, "metadata", "annotations"), STORAGE_GIVEN_UP);
-    json_object_set_new(spec, "claimRef", retained_claim_ref(json_at(with, "claim")));
+    retained_give_back(volume, json_at(with, "claim"));
     json_set_str(spec, "storageClassName", storage_class(json_at(with, "claim")));
     if (!json_at(with, "class"))
         return;

@@ -47,9 +47,9 @@ static void print_majority(const json_t *status)
     buf_auto struct buf text = BUF_INIT;
     if (!json_at(status, "majority"))
         return;
-    buf_puts(&text, json_bool_at(status, "quorum")     ? "yes"
-                    : json_bool_at(status, "majority") ? "yes, but without a quorum of the servers"
-                                                       : "no: this server takes over no stateful workloads");
+    buf_puts(&text, !json_bool_at(status, "majority") ? "no: this server takes over no stateful workloads"
+                    : json_bool_at(status, "quorum")  ? "yes"
+                                                      : "yes, but without a quorum of the servers");
     print_row("Majority:", &text);
 }
 

@@ -372,6 +372,23 @@ static void test_a_deletion_on_this_side_frees_the_disk(void **state)
     await_removal();
 }
 
+/* The controllers get to the claim only after another member has returned. */
+static void test_a_namespace_that_is_deleted_on_this_side_frees_the_disk(void **state)
+{
+    (void)state;
+    create_claim("");
+    create_pod();
+    write_in_partition();
+    manager_stop(c.manager);
+    delete (&kube_namespaces, NULL, "shop", NULL);
+    delete (&kube_pods, "shop", "db", NULL);
+    eventually(!is_recorded());
+    begin_merge();
+    t.merging = false;
+    start_manager();
+    await_removal();
+}
+
 static void test_a_volume_released_on_this_side_is_not_guarded_any_more(void **state)
 {
     (void)state;
@@ -439,6 +456,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_the_pod_of_an_ephemeral_volume_is_deleted),
     TEST(test_a_drivers_volume_is_never_released_to_be_deleted),
     TEST(test_a_deletion_on_this_side_frees_the_disk),
+    TEST(test_a_namespace_that_is_deleted_on_this_side_frees_the_disk),
     TEST(test_a_volume_released_on_this_side_is_not_guarded_any_more),
     TEST(test_a_volume_unused_since_the_fork_is_removed_after_the_merge),
     TEST(test_a_deletion_after_a_relayed_merge_frees_the_disk),

@@ -141,25 +141,48 @@ static void test_the_plan_warns_before_it_deletes_a_claim_and_that_can_be_undone
     assert_data_is_back();
 }
 
-static void test_data_that_a_node_has_retained_is_not_called_gone(void **state)
+/* As a node does that has missed the deletion. */
+static struct change delete_and_set_aside(void)
+{
+    struct change change = delete_and_retain();
+    json_auto_t *volume = get(&volumes, NULL, volume_name),
+                *why = jq("{'reason':'" RETAINED_CLAIM_DELETED "','reclaimPolicy':'Delete'}"), *own = NULL;
+    retained_mark(volume, why, volume_name);
+    json_auto_t *wanted = retained_claim(volume, "left");
+    ok(client_create(c.client, &claims, ns, wanted, &own, &error));
+    json_object_set_new(json_at(volume, "spec"), "claimRef", retained_claim_ref(own));
+    json_object_del(json_at(volume, "metadata"), "resourceVersion");
+    patch(&volumes, NULL, NULL, volume_name, json_incref(volume));
+    return change;
+}
+
+static void test_data_that_a_node_has_retained_comes_back(void **state)
 {
     (void)state;
     provision();
-    struct change change = delete_and_retain();
-    json_auto_t *volume = get(&volumes, NULL, volume_name),
-                *why = jq("{'reason':'" RETAINED_CLAIM_DELETED "'}");
-    retained_mark(volume, why, volume_name);
-    json_object_update_new(json_at(volume, "spec", "claimRef"),
-                           jq("{'name':'data-left-123456','uid':'other'}"));
-    json_object_del(json_at(volume, "metadata"), "resourceVersion");
-    patch(&volumes, NULL, NULL, volume_name, json_incref(volume));
+    undo(by_id(delete_and_set_aside()));
+    assert_true(is_complete());
+    assert_data_is_back();
+    json_auto_t *volume = get(&volumes, NULL, volume_name);
+    assert_false(retained_is(volume));
+    assert_string_equal(json_str(volume, "spec", "persistentVolumeReclaimPolicy"), "Delete");
+    eventually(!exists(&claims, ns, "left"));
+}
 
+static void test_retained_data_that_a_pod_uses_is_not_called_gone(void **state)
+{
+    (void)state;
+    provision();
+    struct change change = delete_and_set_aside();
+    user_creates(&kube_pods,
+                 jq("{'metadata':{'name':'reader'},'spec':{'containers':[{'name':'c','image':'i'}],"
+                    "'volumes':[{'name':'v','persistentVolumeClaim':{'claimName':'left'}}]}}"));
     undo(by_id(change));
     assert_volume("retained");
     mem_auto char *advice = mem_printf("use, run `katena volume swap %s`", volume_name);
     assert_contains(item_text("steps", "data", "message"), advice);
     assert_false(is_complete());
-    assert_true(has_phase(&claims, "data", "Pending"));
+    assert_true(exists(&claims, ns, "left"));
 }
 
 static void test_a_tenant_gets_a_retained_volume_back(void **state)
@@ -463,7 +486,8 @@ static const struct CMUnitTest tests[] = {
     UNDO_TEST(test_a_deleted_namespace_comes_back_with_its_data),
     UNDO_TEST(test_the_plan_warns_before_it_deletes_a_claim_and_that_can_be_undone),
     UNDO_TEST(test_a_tenant_gets_a_retained_volume_back),
-    UNDO_TEST(test_data_that_a_node_has_retained_is_not_called_gone),
+    UNDO_TEST(test_data_that_a_node_has_retained_comes_back),
+    UNDO_TEST(test_retained_data_that_a_pod_uses_is_not_called_gone),
     UNDO_TEST(test_a_volume_that_another_claim_has_got_is_not_taken),
     UNDO_TEST(test_a_claim_whose_data_is_gone_stays_pending),
     UNDO_TEST(test_an_undo_is_repeated_when_the_node_of_the_volume_is_back),

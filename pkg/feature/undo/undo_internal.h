@@ -34,8 +34,7 @@ enum volume_state {
     VOLUME_IN_TRASH,
     VOLUME_UNKNOWN, /* its node does not answer, or has not finished deleting it */
     VOLUME_GONE,
-    VOLUME_RETAINED, /* its node has retained it for an administrator's decision; `volume` is the retained one
-                      */
+    VOLUME_RETAINED, /* its node has retained it as `volume`, which is in use or has a new name */
     VOLUME_BESIDE,   /* the claim `beside` has it already */
 };
 

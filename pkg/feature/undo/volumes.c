@@ -11,11 +11,15 @@
 #include "base/hex.h"
 #include "cluster/volume_trash.h"
 #include "object/storage.h"
+#include "replication/replication.h"
 #include "replication/retained_plan.h"
+#include "volume/claim_volume.h"
 
+#define UPDATE_TRIES 5
 #define SETTLE_US 15000000 /* for the nodes to move the data of claims that were just deleted */
 
-static const struct client_resource volumes = {"", "v1", "persistentvolumes"};
+static const struct client_resource volumes = {"", "v1", "persistentvolumes"},
+                                    claims = {"", "v1", "persistentvolumeclaims"};
 
 static struct resource_key volume_key(const json_t *claim)
 {
@@ -36,9 +40,27 @@ static bool had_uid(const struct step *step, const char *uid)
     return false;
 }
 
-/* A node retains a volume whose claim was deleted without its knowledge, and an agent may give it a new name.
- */
-static json_t *find_retained(const struct undo *undo, const struct step *step)
+/* A node retains a volume whose claim was deleted without its knowledge. */
+static bool is_retained_for(const json_t *volume, const struct step *step)
+{
+    json_auto_t *record = storage_awaits_decision(volume) ? retained_record(volume) : NULL;
+    return !strcmp(json_str_or_empty(record, "reason"), RETAINED_CLAIM_DELETED) &&
+           !strcmp(json_str_or_empty(volume, "spec", "claimRef", "namespace"), step->write->key.namespace) &&
+           had_uid(step, json_str_or_empty(record, "claimUID"));
+}
+
+/* A retained volume may have got a claim of its own, and pods with that. */
+static bool can_give_back(const struct undo *undo, const json_t *volume)
+{
+    json_auto_t *pods = NULL;
+    return !kube_deleting(volume) && !kube_annotation(volume, RETAINED_SWAP) &&
+           (!retained_has_claim(volume) ||
+            (!claim_volume_pods(undo->system, volume, NULL, &pods, &(struct err){0}) &&
+             !json_array_size(pods)));
+}
+
+/* An agent retains the data under a new name if the volume's object is gone. */
+static bool find_renamed(const struct undo *undo, struct step *step)
 {
     json_auto_t *all = NULL;
     json_t *volume;
@@ -46,14 +68,13 @@ static json_t *find_retained(const struct undo *undo, const struct step *step)
     client_list(undo->system, &volumes, NULL, STORAGE_RETAINED, NULL, &all, &(struct err){0});
     json_array_foreach(all, i, volume)
     {
-        json_auto_t *record = retained_record(volume);
-        if (storage_awaits_decision(volume) &&
-            !strcmp(json_str_or_empty(record, "reason"), RETAINED_CLAIM_DELETED) &&
-            !strcmp(json_str_or_empty(volume, "spec", "claimRef", "namespace"), step->write->key.namespace) &&
-            had_uid(step, json_str_or_empty(record, "claimUID")))
-            return json_incref(volume);
+        if (!is_retained_for(volume, step))
+            continue;
+        json_decref(step->volume);
+        step->volume = json_incref(volume);
+        return true;
     }
-    return NULL;
+    return false;
 }
 
 static bool is_being_reclaimed(const json_t *volume)
@@ -80,6 +101,8 @@ static enum volume_state look_up(const struct undo *undo, struct step *step, str
     if (live) {
         json_decref(step->volume);
         step->volume = live;
+        if (is_retained_for(live, step))
+            return can_give_back(undo, live) ? VOLUME_RELEASED : VOLUME_RETAINED;
         if (step->beside && is_bound_beside(live, step))
             return VOLUME_BESIDE;
         if (!step->beside &&
@@ -175,13 +198,8 @@ static int find_volume(struct undo *undo, struct step *step, int64_t deadline_us
     do
         step->volume_state = look_up(undo, step, &why);
     while (step->volume_state == VOLUME_UNKNOWN && undo_pause(undo, deadline_us));
-    json_t *retained =
-        step->volume_state == VOLUME_GONE || retained_is(step->volume) ? find_retained(undo, step) : NULL;
-    if (retained) {
-        json_decref(step->volume);
-        step->volume = retained;
+    if (step->volume_state == VOLUME_GONE && find_renamed(undo, step))
         step->volume_state = VOLUME_RETAINED;
-    }
     if (why.code && (step->volume_state == VOLUME_UNKNOWN || step->volume_state == VOLUME_GONE))
         step->volume_error = mem_strdup(why.message);
     return 0;
@@ -208,11 +226,44 @@ static int rebind(const struct undo *undo, const struct step *step, const json_t
                         NULL, err);
 }
 
+static int give_back_once(const struct undo *undo, const struct step *step, const json_t *claim,
+                          json_t **before, struct err *err)
+{
+    if (client_get(undo->system, &volumes, NULL, kube_name(step->volume), before, err))
+        return err->code;
+    if (!is_retained_for(*before, step) || !can_give_back(undo, *before))
+        return err_set(err, ERR_INVALID, "its retained volume has changed: see `katena volume list`");
+    json_auto_t *volume = json_deep_copy(*before);
+    retained_give_back(volume, claim);
+    return client_update(undo->system, &volumes, NULL, volume, NULL, err);
+}
+
+/* Its own claim and its Conflict go, as after `katena volume swap`. */
+static int give_back(const struct undo *undo, const struct step *step, const json_t *claim, struct err *err)
+{
+    json_auto_t *before = NULL;
+    int rc = ERR_CONFLICT;
+    for (int tries = 0; rc == ERR_CONFLICT && tries < UPDATE_TRIES; tries++) {
+        json_decref(before);
+        before = NULL;
+        rc = give_back_once(undo, step, claim, &before, err);
+    }
+    if (rc)
+        return rc;
+    const json_t *own = json_at(before, "spec", "claimRef");
+    json_auto_t *options = json_pack("{s{ss}}", "preconditions", "uid", claim_uid(before));
+    if (retained_has_claim(before) && strcmp(claim_uid(before), kube_uid(claim)) != 0)
+        client_delete(undo->system, &claims, kube_namespace(claim), json_str_or_empty(own, "name"), options,
+                      err);
+    return retained_end_conflict(undo->system, before, err);
+}
+
 int undo_bind_volume(struct undo *undo, struct step *step, const json_t *claim, struct err *err)
 {
     switch (step->volume_state) {
     case VOLUME_RELEASED:
-        return rebind(undo, step, claim, err);
+        return is_retained_for(step->volume, step) ? give_back(undo, step, claim, err)
+                                                   : rebind(undo, step, claim, err);
     case VOLUME_IN_TRASH:
         return volume_trash_restore(undo->caller->server, step->volume, claim, err);
     case VOLUME_UNKNOWN:

@@ -342,7 +342,7 @@ static int judge(struct round *r, const json_t *record, struct err *err)
 {
     struct replication *k = r->keep;
     const json_t *recorded = json_at(record, "volume"), *ref = json_at(recorded, "spec", "claimRef");
-    json_auto_t *volume = NULL, *claim = NULL;
+    json_auto_t *volume = NULL, *claim = NULL, *namespace = NULL;
     struct mount_guard_view v = {
         .state = state_of(record), .recorded = recorded, .after_merge = r->after_merge};
     if (is_local(recorded) &&
@@ -363,8 +363,11 @@ static int judge(struct round *r, const json_t *record, struct err *err)
                          &claim, err);
     if (rc && rc != ERR_FORBIDDEN) /* then no volume of this agent refers to the claim */
         return rc;
+    if (claim && replication_get(k, &kube_namespaces, NULL, kube_namespace(claim), &namespace, err))
+        return err->code;
     v.volume = volume;
     v.claim = claim;
+    v.namespace_goes = kube_deleting(namespace);
     if (claim && (v.after_merge || v.state == GUARD_SUSPECT) &&
         mount_guard_cascades(k, claim, &v.cascades, err))
         return err->code;

@@ -52,15 +52,14 @@ static int any_owner_goes(struct replication *k, const json_t *object, int depth
 
 int mount_guard_cascades(struct replication *k, const json_t *claim, bool *goes, struct err *err)
 {
-    json_auto_t *namespace = NULL, *sets = NULL;
+    json_auto_t *sets = NULL;
     json_t *set;
     size_t i;
     bool reads_sets =
         k->role != REPLICATION_AGENT; /* it sees the pod that a scaled-down set makes the owner */
-    if (replication_get(k, &kube_namespaces, NULL, kube_namespace(claim), &namespace, err) ||
-        (reads_sets && client_list(k->client, &statefulsets, kube_namespace(claim), NULL, NULL, &sets, err)))
+    if (reads_sets && client_list(k->client, &statefulsets, kube_namespace(claim), NULL, NULL, &sets, err))
         return err->code;
-    *goes = kube_deleting(namespace);
+    *goes = false;
     json_array_foreach(sets, i, set) *goes |= mount_guard_is_scaled_away(claim, set);
     return any_owner_goes(k, claim, 0, goes, err);
 }

@@ -35,7 +35,7 @@ bool mount_guard_is_lost(const struct mount_guard_view *v)
 
 enum mount_guard_state mount_guard_decide(const struct mount_guard_view *v)
 {
-    bool lost = mount_guard_is_lost(v);
+    bool lost = mount_guard_is_lost(v) || v->namespace_goes;
     bool taken = !retained_is(v->recorded) && strcmp(claim_uid(v->volume), claim_uid(v->recorded)) != 0 &&
                  !strcmp(json_str_or_empty(v->volume, "status", "phase"), "Bound");
     if (taken || (lost && v->state == GUARD_RELEASED)) /* another claim has the data, or nobody wants it */

@@ -24,8 +24,9 @@ struct mount_guard_view {
     enum mount_guard_state state;
     const json_t *recorded;       /* the volume of the record */
     const json_t *volume, *claim; /* of those names, now; NULL: there is none */
-    bool cascades;    /* the claim's namespace or owner goes, or its StatefulSet has no use for it */
-    bool after_merge; /* this is the first look since a merge may have taken place */
+    bool namespace_goes; /* the claim's namespace is being deleted, which may wait long for the pods */
+    bool cascades;       /* the claim's owner goes, or its StatefulSet has no use for it */
+    bool after_merge;    /* this is the first look since a merge may have taken place */
 };
 
 /* Whether the claim is still the recorded volume's. */

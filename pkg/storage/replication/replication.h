@@ -71,4 +71,7 @@ size_t replication_flush_report(struct replication *k);
 void replication_interrupt(struct replication *k);
 void replication_stop(struct replication *k);
 
+/* Deletes the Conflict of a retained volume (retained_plan.h), if there is one. Any thread. */
+int retained_end_conflict(struct client *client, const json_t *volume, struct err *err);
+
 #endif

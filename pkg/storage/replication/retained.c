@@ -120,12 +120,12 @@ static int raise_conflict(struct replication *k, const json_t *volume, struct er
     return rc == ERR_EXISTS || rc == ERR_FORBIDDEN ? 0 : rc; /* forbidden beside a member of release 0.1.0 */
 }
 
-static int end_conflict(struct replication *k, const json_t *volume, struct err *err)
+int retained_end_conflict(struct client *client, const json_t *volume, struct err *err)
 {
     mem_auto char *name = retained_conflict_name(volume);
     const char *const places[] = {FALLBACK_NAMESPACE, namespace_of(volume)};
     for (size_t i = 0; i < sizeof(places) / sizeof(*places); i++) {
-        int rc = client_delete(k->retention, &conflicts, places[i], name, NULL, err);
+        int rc = client_delete(client, &conflicts, places[i], name, NULL, err);
         if (rc && rc != ERR_NOT_FOUND)
             return rc;
     }
@@ -140,7 +140,7 @@ static int end_retention(struct kept_pass *p, struct err *err)
         kept_waited(p, &(int64_t){0}, REPLICATION_SECOND);
         return 0;
     }
-    if (end_conflict(p->keep, p->view.volume, err))
+    if (retained_end_conflict(p->keep->retention, p->view.volume, err))
         return err->code;
     retained_unmark(p->view.volume);
     json_set_str(json_at(p->view.volume, "metadata", "annotations"), TRASH_ANNOTATION, "false");

@@ -73,6 +73,13 @@ void retained_unmark(json_t *volume)
     json_object_del(annotations, RETAINED_SWAP_ERROR);
 }
 
+void retained_give_back(json_t *volume, const json_t *claim)
+{
+    retained_unmark(volume);
+    json_object_del(json_at(volume, "metadata", "annotations"), STORAGE_GIVEN_UP);
+    json_object_set_new(json_object_get(volume, "spec"), "claimRef", retained_claim_ref(claim));
+}
+
 /* The name follows from the directory, so that it can be done again after a crash. */
 json_t *retained_replica(const char *path, const json_t *note, const json_t *record)
 {

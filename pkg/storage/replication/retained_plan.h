@@ -44,6 +44,8 @@ void retained_set_record(json_t *volume, const json_t *record);
 void retained_mark(json_t *volume, const json_t *record, const char *former);
 /* Makes it an ordinary one again, with the reclaim policy that it had. */
 void retained_unmark(json_t *volume);
+/* The same, and binds it to a claim. */
+void retained_give_back(json_t *volume, const json_t *claim);
 
 /* The volume that a directory of a kept volume becomes. note: kept_plan.h. */
 json_t *retained_replica(const char *path, const json_t *note, const json_t *record);
