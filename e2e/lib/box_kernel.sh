@@ -21,8 +21,9 @@ box_kernel() {
     vm_wait 'cd /notes; [ -e limited ] && [ -e greedy ] && [ -e shared ]'
     kernel_limits
     kernel_growth
+    vm "cd /sys/fs/cgroup/katena; realpath -e pod$(kernel_pod kernel .metadata.uid) pod$(kernel_pod shared .metadata.uid) >/run/pod-cgroups"
     vm 'katena kubectl delete -f /box_kernel.yaml --timeout 10m'
-    vm_wait '[ -z "$(ls -d /ext4/v/* /xfs/v/* /sys/fs/cgroup/katena/pod*)" ] && grep "HugePages_Free: *8" /proc/meminfo'
+    vm_wait '[ -z "$(ls -d /ext4/v/* /xfs/v/* $(cat /run/pod-cgroups))" ] && grep "HugePages_Free: *8" /proc/meminfo'
     vm umount /ext4 /xfs
 }
 

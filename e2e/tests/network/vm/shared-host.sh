@@ -37,7 +37,7 @@ choose() {
 holds() {
     shared_connects "${1:-30}"
     check_equal "$(shared_port_reached_by)" "$OPEN_TO"
-    wait_equal 300 '5 hops work' shared_self_test
+    wait_equal 300 '6 hops work' shared_self_test
     wait_equal 300 $'node1 10.99.0.1\nnode2 10.99.0.2' shared_nodes
 }
 
