@@ -90,11 +90,11 @@ box_purge() {
     vm 'DEBIAN_FRONTEND=noninteractive apt-get purge -y -q katena'
 }
 
-# kubectl's cache is its user's. The brackets keep this very command from being found.
+# kubectl's cache is its user's, and udev cleans its own directories up later. The brackets keep this very command from being found.
 box_nothing_left() {
     check_equal "$(vm '
-        find / /run /sys/fs/cgroup -xdev -path /root/.kube -prune -o -name "*[k]atena*" -prune -print
-        grep -sl "[k]atena" /proc/[0-9]*/cgroup /proc/[0-9]*/cmdline /proc/1/mounts || true
+        find / /run /sys/fs/cgroup -xdev -path /root/.kube -prune -o -path /run/udev/links -prune -o -name "*[k]atena*" -prune -print
+        grep -sl "[k]atena" /sys/block/*/dm/name /proc/[0-9]*/cgroup /proc/[0-9]*/cmdline /proc/1/mounts || true
         grep -E "kubelet|netns/|loop" /proc/1/mounts || true
         find /var/lib/cni -type f
         nft list tables

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/mounts.h"
+#include "cgroup/pod_cgroup.h"
 #include "codec/json.h"
 #include "cri/runtime.h"
 
@@ -42,8 +43,10 @@ static void remove_pods(struct cri_runtime *rt, const struct containerd__paths *
         return;
     for (size_t i = 0; i < list->n_items; i++) {
         const char *id = list->items[i]->id;
-        if (!rt->ops->stop_sandbox(rt, id, &err) && !rt->ops->remove_sandbox(rt, id, &err))
+        if (!rt->ops->stop_sandbox(rt, id, &err) && !rt->ops->remove_sandbox(rt, id, &err)) {
+            pod_cgroup_remove(list->items[i]->metadata->uid);
             continue;
+        }
         log_warn("containerd", "cannot remove pod %s: %s", list->items[i]->metadata->name, err.message);
         char *notes mem_auto = mem_printf("*-%s-*", id);
         containerd__each_note(paths, notes, release_network, NULL);
