@@ -136,15 +136,33 @@ end_full_disk() {
 
 # ---- lost data ----
 
+# find_uploads I: the image lacks the directory of the uploads if that has come from the trash or the backup since.
+find_uploads() {
+    local path earlier
+    wait_for 180 shop get pv
+    path=$(shop get pv -o 'jsonpath={.items[?(@.spec.claimRef.name=="web")].spec.local.path}')
+    on "$1" test ! -e "${path:?}" || return 0
+    wait_for 180 eval "{ on $ADMIN katena diagnose -n shop || true; } | grep -F '$path\" does not exist' >advice"
+    if earlier=$(grep -m 1 -Po 'rename "\K[^"]+' advice); then
+        on "$1" mv "$earlier" "$path"
+    else
+        shop delete pvc web --wait=false
+        shop delete pod --selector app=web
+        restore_claim web
+    fi
+}
+
 # The first draw takes an image of the disk, and the next one goes back to it. The only server would take the objects back too.
 may_old_image() { is_calm && [ "$1" != $SPARE ] && [ "$(servers)" != "$1" ]; }
 begin_old_image() {
     if [ -e "image$1" ]; then
+        back_up
         note_claims "$1"
         host_cut_power "$1"
         mv "image$1" "disk$1"
         host_on "$1"
         excuse "$1" "${IMAGE_TIME[$1]}"
+        ! grep -q '^web ' "claims$1" || find_uploads "$1"
     else
         IMAGE_TIME[$1]=$EPOCHREALTIME
         fsfreeze --freeze "$(net_dir "$1")"
@@ -191,8 +209,11 @@ replace_agent() {
     host_new "$1" agent "$NEW_PACKAGE"
     host_join "$1" "$ADMIN"
     for claim in web "${@:2}"; do
-        grep -q "^$claim " "claims$1" || continue
-        shop delete pvc "$claim" --timeout "${PATIENCE}s"
-        wait_for 120 on "$ADMIN" katena restore -n shop "pvc/$claim" --yes
+        ! grep -q "^$claim " "claims$1" || restore_claim "$claim"
     done
+}
+
+restore_claim() {
+    shop delete pvc "$1" --ignore-not-found --timeout "${PATIENCE}s"
+    wait_for 120 on "$ADMIN" katena restore -n shop "pvc/$1" --yes
 }

@@ -281,7 +281,11 @@ static void assert_waits_for_its_data(const char *type)
     assert_int_equal(rmdir(path), 0);
     assert_int_not_equal(claim_volume_setup(&context, volume, link, &err), 0);
     assert_non_null(strstr(err.message, "does not exist: mount its disk"));
-    assert_int_equal(mkdir(path, 0777), 0);
+    mem_auto char *earlier = mem_printf("%s-earlier", path), *advice = mem_printf("rename \"%s\"", earlier);
+    assert_int_equal(mkdir(earlier, 0777), 0);
+    assert_int_not_equal(claim_volume_setup(&context, volume, link, &err), 0);
+    assert_non_null(strstr(err.message, advice));
+    assert_int_equal(rename(earlier, path), 0);
     assert_int_equal(claim_volume_setup(&context, volume, link, &err), 0);
 }
 

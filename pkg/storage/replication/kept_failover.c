@@ -290,15 +290,17 @@ int kept_end_pods_left_behind(struct kept_pass *p, struct err *err)
     return rc;
 }
 
-/* A missing directory may be on a disk that is mounted late, unless this is a new disk: the volume's backup
- * was restored to it, or the node has joined after the last copy. */
+/* A missing directory may be on a disk that is mounted late. But the disk is there if it has the volume's
+ * backup or an earlier directory of it, or if the node has joined after the last copy. */
 static int64_t wait_for_own_directory_us(const struct kept_pass *p)
 {
     mem_auto char *restored = kept_backup_path(p);
     int64_t copied_us = kube_time(json_str(kept_newest_copy(&p->view), "time"));
-    bool is_new_disk = !access(restored, F_OK) ||
-                       (copied_us && kube_created(json_at(p->view.nodes, p->keep->node)) > copied_us);
-    return is_new_disk && !storage_disk_has_failed(p->keep->root) ? 0 : p->keeping.failover_us;
+    json_auto_t *others = kept_notes(p->keep->root, p->kept->name);
+    json_object_del(others, local_volume_path(p->view.volume));
+    bool has_disk = !access(restored, F_OK) || json_object_size(others) ||
+                    (copied_us && kube_created(json_at(p->view.nodes, p->keep->node)) > copied_us);
+    return has_disk && !storage_disk_has_failed(p->keep->root) ? 0 : p->keeping.failover_us;
 }
 
 /* The time counts from when this process saw it so: after a night without power, the holder may be just a

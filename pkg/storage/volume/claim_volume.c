@@ -121,8 +121,31 @@ bool claim_volume_is_read_only(const char *path)
     return statvfs(path, &fs) == 0 && fs.f_flag & ST_RDONLY && mounts_has(path);
 }
 
+/* A volume gets a new directory when it returns from the trash, so an older image of the disk has another.
+ * The caller's; NULL: there is none. */
+static char *earlier_directory(const json_t *volume)
+{
+    mem_auto char *parent = local_volume_parent(volume), *prefix = mem_printf("%s_", kube_name(volume));
+    DIR *dir = local_volume_has_own_directory(volume) ? opendir(parent) : NULL;
+    char *found = NULL;
+    for (const struct dirent *entry; dir && !found && (entry = readdir(dir));)
+        if (entry->d_type == DT_DIR && !strncmp(entry->d_name, prefix, strlen(prefix)) &&
+            !strstr(entry->d_name, LOCAL_CONVERTING))
+            found = mem_printf("%s/%s", parent, entry->d_name);
+    if (dir)
+        closedir(dir);
+    return found;
+}
+
 static int missing(const json_t *volume, const char *path, struct err *err)
 {
+    mem_auto char *earlier = storage_is_replicated(volume) ? NULL : earlier_directory(volume);
+    if (earlier)
+        return err_set(
+            err, ERR_INVALID,
+            "path \"%s\" does not exist, but the disk has older data of this volume. To continue with that, "
+            "rename \"%s\" to this path. Or delete the claim, and restore it from a backup",
+            path, earlier);
     return err_set(err, ERR_INVALID,
                    "path \"%s\" does not exist: mount its disk. If the data is lost%s, delete the claim, and "
                    "then restore it from a backup or create it again",
