@@ -170,6 +170,40 @@ void host_plan_spare_routes(struct routes *routes, const struct host_state *host
 
 /* ---- routing rules ---- */
 
+static bool has_vpn_for_all(const struct host_state *host)
+{
+    bool has_rule = false, has_route = false;
+    for (const struct host_rule *rule = host->rules; rule < host->rules + host->rule_count; rule++)
+        has_rule |= rule->source.family == IP_V4 && !rule->source.bits && !rule->needs_mark &&
+                    rule->action == FR_ACT_TO_TBL && rule->protocol != HOST_OWN_PROTOCOL &&
+                    (rule->table < RT_TABLE_DEFAULT || rule->table > RT_TABLE_LOCAL);
+    for (const struct host_route *route = host->routes; route < host->routes + host->route_count; route++)
+        has_route |= route->network.family == IP_V4 && !route->network.bits && !route->main_table &&
+                     route->protocol != HOST_OWN_PROTOCOL;
+    return has_rule && has_route;
+}
+
+static bool host_uses(const struct host_state *host, const struct ip *range)
+{
+    bool uses = false;
+    for (size_t i = 0; i < host->route_count; i++)
+        uses |= host_route_collides(host, &host->routes[i], range);
+    for (size_t i = 0; i < host->name_server_count; i++)
+        uses |= ip_within(&host->name_servers[i], range);
+    return uses;
+}
+
+void host_plan_bypass_vpn(struct routes *routes, const struct host_state *host, const char *service_cidr)
+{
+    struct ip_pair services;
+    const struct ip *range =
+        ip_pair_parse_networks(&services, service_cidr) ? ip_pair_find(&services, IP_V4) : NULL;
+    if (!range || !has_vpn_for_all(host) || host_uses(host, range))
+        return;
+    routes_add(routes, &(struct route){.kind = ROUTE_FIRST, .network = *range});
+    routes_add(routes, &(struct route){.kind = ROUTE_FIRST_RULE, .network.family = IP_V4});
+}
+
 static bool may_match_replies(const struct host_rule *rule, const struct ip_pair *pods)
 {
     const struct ip *own = ip_pair_find(pods, rule->source.family);

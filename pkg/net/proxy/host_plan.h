@@ -23,6 +23,11 @@ char *host_plan_overlaps(json_t *outside, const struct host_state *host, const s
 /* Removes the routes to pods that would disconnect the host. */
 void host_plan_spare_routes(struct routes *routes, const struct host_state *host);
 
+/* Where a VPN takes all traffic by routing rules, adds the route to Services that precedes them. Otherwise
+ * the host's connections to Services would have the VPN's address, and wg-quick's firewall drops the replies
+ * of local endpoints to that. */
+void host_plan_bypass_vpn(struct routes *routes, const struct host_state *host, const char *service_cidr);
+
 /* The priority for the routing rules of replies: ROUTES_RULE_PRIORITY, or a lower number where another
  * program's rule would take the replies first. *blocker is the priority of such a rule that they cannot
  * precede, or 0. */

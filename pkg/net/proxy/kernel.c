@@ -207,6 +207,7 @@ static void plan_routes(struct kernel *k, struct proxy_model *m, const struct ho
     free(k->routes.items);
     k->routes = routes_plan(m, &k->ruleset, k->ways);
     host_plan_spare_routes(&k->routes, host);
+    host_plan_bypass_vpn(&k->routes, host, k->options->service_cidr);
     plan_rule_priority(k, host);
     mem_auto char *marks = host_plan_mark_collision(host, k->ways);
     kernel__tell(k, KERNEL_MARKS, marks);

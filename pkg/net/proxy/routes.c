@@ -39,7 +39,7 @@ static void put_ip(struct buf *request, unsigned short type, const struct ip *ip
 
 static uint32_t table_of(const struct netlink *nl, const struct route *route)
 {
-    if (route->kind == ROUTE_BACK || route->kind == ROUTE_FAR_BACK)
+    if (route->kind == ROUTE_BACK || route->kind == ROUTE_FAR_BACK || route->kind == ROUTE_FIRST)
         return nl->tables | route->number;
     if (route->kind == ROUTE_LAST)
         return route->network.family == IP_V6 ? nl->tables : RT_TABLE_DEFAULT;
@@ -87,9 +87,9 @@ static void put_rule(struct buf *request, const struct netlink *nl, const struct
         netlink_put(request, FRA_IP_PROTO, &(uint8_t){(uint8_t)rule->protocol}, sizeof(uint8_t));
         netlink_put(request, FRA_SPORT_RANGE, &ports, sizeof(ports));
     }
-    if (rule->kind == ROUTE_LAST_RULE || rule->kind == ROUTE_PORT_RULE) {
+    if (rule->kind == ROUTE_LAST_RULE || rule->kind == ROUTE_PORT_RULE || rule->kind == ROUTE_FIRST_RULE) {
         netlink_put(request, FRA_IIFNAME, "lo", sizeof("lo"));
-        put_u32(request, FRA_PRIORITY, LAST_PRIORITY);
+        put_u32(request, FRA_PRIORITY, rule->priority ?: LAST_PRIORITY);
     } else {
         uint32_t own = rule->kind == ROUTE_OWN_RULE ? RULESET_OWN : 0;
         put_ip(request, FRA_SRC, &rule->network);
@@ -104,7 +104,7 @@ static void put_rule(struct buf *request, const struct netlink *nl, const struct
 static bool is_rule(const struct route *route)
 {
     return route->kind == ROUTE_RULE || route->kind == ROUTE_OWN_RULE || route->kind == ROUTE_PORT_RULE ||
-           route->kind == ROUTE_LAST_RULE;
+           route->kind == ROUTE_LAST_RULE || route->kind == ROUTE_FIRST_RULE;
 }
 
 /* What is to go may be gone already. */
@@ -120,7 +120,8 @@ static int change(const struct netlink *nl, const struct route *route, bool add,
         return 0;
     if (route->kind == ROUTE_FAR || route->kind == ROUTE_FAR_BACK || route->kind == ROUTE_WIREGUARD)
         return err_set_errno(err, "cannot change a route into the tunnel");
-    if (route->kind == ROUTE_LAST || route->kind == ROUTE_LAST_RULE)
+    if (route->kind == ROUTE_LAST || route->kind == ROUTE_LAST_RULE || route->kind == ROUTE_FIRST ||
+        route->kind == ROUTE_FIRST_RULE)
         return err_set_errno(err, "cannot change the route to Services, on the loopback interface");
     return is_rule(route)
                ? err_set_errno(err, "cannot change a routing rule for replies from pods")
@@ -158,15 +159,17 @@ static bool read_rule(struct route *out, const struct nlmsghdr *head, enum ip_fa
     get(&mark, sizeof(mark), head, FRA_FWMARK);
     get(&protocol, sizeof(protocol), head, FRA_IP_PROTO);
     get(&ports, sizeof(ports), head, FRA_SPORT_RANGE);
-    out->kind = !out->number         ? ROUTE_LAST_RULE
+    const bool is_first = !out->number && family == IP_V4;
+    out->kind = is_first             ? ROUTE_FIRST_RULE
+                : !out->number       ? ROUTE_LAST_RULE
                 : protocol           ? ROUTE_PORT_RULE
                 : mark & RULESET_OWN ? ROUTE_OWN_RULE
                                      : ROUTE_RULE;
     out->protocol = protocol;
     out->port = ports.start;
     out->network = get_ip(head, FRA_SRC, family, message->rtm_src_len);
-    out->priority = mark ? priority : 0;
-    return mark || priority == LAST_PRIORITY;
+    out->priority = mark || is_first ? priority : 0;
+    return mark || is_first || priority == LAST_PRIORITY;
 }
 
 /* Takes a route or a rule of a dump; false when it is not ours. */
@@ -192,7 +195,8 @@ static bool read_route(struct route *out, const struct netlink *nl, const struct
         !memcmp(out->gateway.bytes, (uint8_t[sizeof(out->gateway.bytes)]){0}, sizeof(out->gateway.bytes)))
         *out = (struct route){.kind = ROUTE_FAR_BACK, .number = out->number, .network = out->network};
     if (table == RT_TABLE_DEFAULT || table == nl->tables)
-        *out = (struct route){.kind = ROUTE_LAST, .network = out->network};
+        *out = (struct route){.kind = back && family == IP_V4 ? ROUTE_FIRST : ROUTE_LAST,
+                              .network = out->network};
     return message->rtm_protocol == ROUTES_PROTOCOL && priority == nl->metric && table == table_of(nl, out) &&
            !(message->rtm_flags & RTM_F_CLONED);
 }
@@ -256,7 +260,7 @@ static struct routes with_priorities(const struct routes *wanted)
     struct routes copy = {.bridge = wanted->bridge};
     for (size_t i = 0; i < wanted->count; i++) {
         struct route route = wanted->items[i];
-        if (route.kind == ROUTE_RULE || route.kind == ROUTE_OWN_RULE)
+        if (route.kind == ROUTE_RULE || route.kind == ROUTE_OWN_RULE || route.kind == ROUTE_FIRST_RULE)
             route.priority = wanted->rule_priority;
         routes_add(&copy, &route);
     }

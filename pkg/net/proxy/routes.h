@@ -10,7 +10,7 @@
  *
  * The kernel needs a route before it applies the rules of Services. For a host without a default route, a
  * route to the Service network is in the table that IPv4 consults last. IPv6 has no such table, and gets it
- * by a rule.
+ * by a rule. Behind a VPN that takes all traffic, the host gets the IPv4 route by a rule before the VPN's.
  *
  * Our routes and rules are recognized by their protocol number, and by their metric or table, so those of
  * other software, and of another node on this host, are left alone.
@@ -28,16 +28,18 @@
 #define ROUTES_RULE_PRIORITY 107 /* of the rules for replies, unless another program's come before it */
 
 enum route_kind {
-    ROUTE_PODS,      /* to network by way of gateway */
-    ROUTE_FAR,       /* to network through the tunnel */
-    ROUTE_WIREGUARD, /* to network through the device of wireguard.h */
-    ROUTE_BACK,      /* by way of gateway, in the table for number; the network is all */
-    ROUTE_FAR_BACK,  /* the same by the tunnel's interface with that number */
-    ROUTE_RULE,      /* what comes from network with the mark number takes that table */
-    ROUTE_OWN_RULE,  /* the same for a socket of this host, by RULESET_OWN */
-    ROUTE_PORT_RULE, /* what this host sends from port takes that table when it has no other route */
-    ROUTE_LAST,      /* to network, when the host has no other route there */
-    ROUTE_LAST_RULE, /* what the host itself sends by IPv6 takes the table of that in the end */
+    ROUTE_PODS,       /* to network by way of gateway */
+    ROUTE_FAR,        /* to network through the tunnel */
+    ROUTE_WIREGUARD,  /* to network through the device of wireguard.h */
+    ROUTE_BACK,       /* by way of gateway, in the table for number; the network is all */
+    ROUTE_FAR_BACK,   /* the same by the tunnel's interface with that number */
+    ROUTE_RULE,       /* what comes from network with the mark number takes that table */
+    ROUTE_OWN_RULE,   /* the same for a socket of this host, by RULESET_OWN */
+    ROUTE_PORT_RULE,  /* what this host sends from port takes that table when it has no other route */
+    ROUTE_LAST,       /* to network, when the host has no other route there */
+    ROUTE_LAST_RULE,  /* what the host itself sends by IPv6 takes the table of that in the end */
+    ROUTE_FIRST,      /* to network by IPv4, in a table of its own */
+    ROUTE_FIRST_RULE, /* what the host itself sends by IPv4 takes that table before those of others */
 };
 
 /* Has no padding, and is 0 where its kind has nothing. */

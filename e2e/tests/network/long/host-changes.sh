@@ -43,9 +43,11 @@ from_outside() {
     [ "$1" = 3 ] || host_asks 4 "10.99.0.$1" -H Host:shop.test || { echo "no ingress at 10.99.0.$1"; return 1; }
 }
 
+from_host() { in_net "$1" curl -ks -m 2 --noproxy '*' -o /dev/null https://10.43.0.1/ || { echo "no API for host $1"; return 1; }; }
+
 matrix() {
     local i
-    for i in 1 2 3; do from_outside $i && from_pod $i || return; done
+    for i in 1 2 3; do from_outside $i && from_pod $i && from_host $i || return; done
 }
 
 bridge_of() { net_ip "$1" -o link show type bridge | grep -o 'katena[0-9a-f]*'; }
@@ -106,7 +108,9 @@ add_network() {
 wg_quick() {
     batch "$1" 'tuntap add wg0 mode tun' 'addr add 10.2.0.2/32 dev wg0' 'link set wg0 up' 'route add default dev wg0 table 51820' \
         'rule add not fwmark 51820 table 51820' 'rule add table main suppress_prefixlength 0'
-    undo="batch $1 'rule del table 51820' 'rule del table main suppress_prefixlength 0' 'link del wg0'"
+    in_net "$1" nft 'table ip wg-quick-wg0 { chain preraw { type filter hook prerouting priority -300;
+        iifname != "wg0" ip daddr 10.2.0.2 fib saddr type != local drop; }; }'
+    undo="batch $1 'rule del table 51820' 'rule del table main suppress_prefixlength 0' 'link del wg0'; in_net $1 nft delete table wg-quick-wg0"
 }
 
 new_resolver() {
