@@ -63,7 +63,7 @@ static json_t *ask_server(struct remote *remote, struct err *err)
     if (rc)
         json_object_set_new(failures, "nodes", output_string(err->message));
     json_auto_t *partition = get(remote, "majority", "/katena/v1/partition", failures),
-                *backups = get(remote, "backup", BACKUPS_PATH, failures),
+                *backups = get(remote, "backup", BACKUPS_PATH "?check=true", failures),
                 *claims = get(remote, "claims", "/katena/v1/ui/claims", failures),
                 *troubles = get(remote, "problems", "/katena/v1/ui/troubles", failures),
                 *diagnosis = get(remote, "diagnosis", "/katena/v1/ui/diagnosis", failures);

@@ -61,13 +61,14 @@ int backups_ask(struct api_server *server, const char *node, const json_t *quest
 struct survey {
     struct api_server *server;
     json_t *items;
+    bool check;
 };
 
 static void add_state(void *arg, size_t i)
 {
     const struct survey *survey = arg;
     json_t *item = json_array_get(survey->items, i);
-    json_auto_t *question = json_pack("{ss}", "action", "state");
+    json_auto_t *question = json_pack("{ss sb}", "action", "state", "check", survey->check);
     buf_auto struct buf answer = BUF_INIT;
     struct err err;
     if (ask(survey->server, json_str_or_empty(item, "node"), question, STATE_PATIENCE_S, &answer, &err))
@@ -76,10 +77,10 @@ static void add_state(void *arg, size_t i)
         json_object_update_new(item, json_parse(buf_str(&answer), answer.len, NULL));
 }
 
-json_t *backups_states(struct api_server *server)
+json_t *backups_states(struct api_server *server, bool check)
 {
     json_auto_t *nodes = nodes_list(server);
-    struct survey survey = {server, json_array()};
+    struct survey survey = {server, json_array(), check};
     const json_t *node;
     size_t i;
     json_array_foreach(json_at(nodes, "items"), i, node)

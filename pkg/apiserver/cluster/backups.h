@@ -13,7 +13,8 @@
 int backups_ask(struct api_server *server, const char *node, const json_t *question, struct buf *answer,
                 struct err *err);
 
-/* {"items": [{"node", "self", and the node's state or "error"}]} for all members, the caller's. */
-json_t *backups_states(struct api_server *server);
+/* {"items": [{"node", "self", and the node's state or "error"}]} for all members, the caller's. check: each
+ * also reads its target. */
+json_t *backups_states(struct api_server *server, bool check);
 
 #endif

@@ -94,8 +94,25 @@ static json_t *loss_of_objects(const json_t *status)
                      "all objects of the cluster: there is no other server and no backup");
 }
 
+/* Whether every server with a backup has listed its copies, and none has this volume. */
+static bool backup_lacks(const json_t *states, const char *volume)
+{
+    const json_t *state;
+    bool is_listed = false;
+    size_t i;
+    json_array_foreach(states, i, state)
+    {
+        const json_t *volumes = json_at(state, "volumes");
+        if (json_has_text(volumes, volume) || json_at(state, "error") ||
+            (json_at(state, "target") && !volumes))
+            return false;
+        is_listed |= volumes != NULL;
+    }
+    return is_listed;
+}
+
 /* Worst first. What would lose nothing is left out. */
-static json_t *list_losses(const json_t *status, const json_t *claims)
+static json_t *list_losses(const json_t *status, const json_t *claims, const json_t *backups)
 {
     json_t *losses = json_array(), *claim;
     size_t i;
@@ -107,6 +124,11 @@ static json_t *list_losses(const json_t *status, const json_t *claims)
         json_t *loss = json_pack("{sO* sO* sO*}", "node", json_at(claim, "node"), "namespace",
                                  json_at(claim, "namespace"), "claim", json_at(claim, "claim"));
         json_object_update(loss, json_at(claim, "ifNodeDies"));
+        if (!strcmp(json_str_or_empty(loss, "loses"), "SinceBackup") &&
+            backup_lacks(backups, json_str_or_empty(claim, "volume"))) {
+            json_set_str(loss, "loses", "Everything");
+            json_set_str(loss, "message", "everything: the backup has no copy of it");
+        }
         insert_loss(losses, loss);
     }
     return losses;
@@ -173,7 +195,8 @@ static void add_trouble(json_t *status, const json_t *trouble, const struct summ
         json_object_set(item, "detail", json_at(trouble, "detail"));
     /* VolumeStale outlasts the repair. Until then, the volume also counts as not replicated. */
     bool counts = (json_bool_at(trouble, "urgent") && reason != PROBLEM_VOLUME_STALE) ||
-                  reason == PROBLEM_VOLUME_LOST || (is_symptom(reason) && !facts->diagnosis);
+                  reason == PROBLEM_VOLUME_LOST || reason == PROBLEM_LOAD_BALANCER_PENDING ||
+                  (is_symptom(reason) && !facts->diagnosis);
     json_array_append_new(json_at(status, counts ? "problems" : "warnings"), item);
 }
 
@@ -221,6 +244,17 @@ static void add_absent(json_t *status, const json_t *names)
     }
 }
 
+static void add_unusable_backup(json_t *status, const json_t *state)
+{
+    if (!json_str(state, "unusable") || json_at(state, "late")) /* then it has an alert */
+        return;
+    mem_auto char *message = mem_printf("Node %s has no usable backup", json_str_or_empty(state, "node"));
+    json_t *item =
+        new_problem(problem_reason_name(PROBLEM_BACKUP_LATE), message, command_for(PROBLEM_BACKUP_LATE));
+    json_object_set(item, "detail", json_at(state, "unusable"));
+    json_array_append_new(json_at(status, "problems"), item);
+}
+
 static void add_problems(json_t *status, const struct summary_facts *facts)
 {
     const json_t *item;
@@ -230,6 +264,7 @@ static void add_problems(json_t *status, const struct summary_facts *facts)
             json_at(status, "problems"),
             new_problem("NoMajority", "This server is not part of a majority", "katena partition status"));
     json_array_foreach(json_at(facts->troubles, "troubles"), i, item) add_trouble(status, item, facts);
+    json_array_foreach(json_at(facts->backups, "items"), i, item) add_unusable_backup(status, item);
     add_absent(status, json_at(status, "servers", "down"));
     add_absent(status, json_at(status, "agents", "down"));
     json_array_foreach(json_at(facts->diagnosis, "findings"), i, item) add_finding(status, item);
@@ -274,7 +309,9 @@ json_t *summary_plan(const struct summary_facts *facts)
         json_object_set_new(status, "backup",
                             summarize_backups(json_at(facts->backups, "items"), facts->now_us));
     if (facts->claims)
-        json_object_set_new(status, "ifNodeDies", list_losses(status, json_at(facts->claims, "items")));
+        json_object_set_new(
+            status, "ifNodeDies",
+            list_losses(status, json_at(facts->claims, "items"), json_at(facts->backups, "items")));
     add_problems(status, facts);
     conclude(status);
     return status;

@@ -3,10 +3,12 @@
 
 #include "backup/catalog.h"
 #include "backup/request.h"
+#include "backup/point.h"
 #include "base/mem.h"
 #include "blob/peer_rpc.h"
 #include "cluster/backups.h"
 #include "codec/json.h"
+#include "ledger/restored.h"
 #include "pack/disk_reserve.h"
 
 #define LOCK_WAIT_US 1000000
@@ -97,6 +99,28 @@ static int read_backup(struct service_request *r, const char *action, json_t **a
     return rc;
 }
 
+/* The target may have been unplugged, emptied or replaced since the last round. */
+static void check_target(struct service_request *r, json_t *state)
+{
+    json_auto_t *restored = NULL, *point = NULL;
+    struct backup_options options;
+    struct err err;
+    int rc = open_backup(r, &options, &err);
+    if (!rc) {
+        rc = restored_load(&restored, r->service->setup.data_dir, &err)
+                 ?: point_load_restored(&r->vault, INT64_MAX, restored, &point, &(int64_t){0}, &err);
+        repository_close(&r->vault);
+    }
+    if (!rc && !point && json_object_del(state, "lastCopy") == 0)
+        rc = err_set(&err, ERR_GONE, "%s has no restore point any more", options.target);
+    if (rc)
+        json_object_set_new(state, "unusable", catalog_text(err.message));
+    json_t *volumes = json_array_ensure(state, "volumes"), *copy;
+    const char *name;
+    json_object_foreach(json_at(point, "volumes"), name, copy)
+        json_array_append_new(volumes, json_string(name));
+}
+
 static int act(struct service_request *r, json_t **answer, struct err *err)
 {
     struct backup_service *s = r->service;
@@ -105,6 +129,8 @@ static int act(struct service_request *r, json_t **answer, struct err *err)
     if (!strcmp(action, "state")) {
         *answer = s->backup ? backup_state(s->backup) : json_object();
         json_object_set_new(*answer, "hasVolumes", json_boolean(s->has_volumes));
+        if (s->backup && json_bool_at(r->question, "check"))
+            check_target(r, *answer);
         return 0;
     }
     if (!strcmp(action, "now")) {

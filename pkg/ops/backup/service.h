@@ -2,7 +2,8 @@
  * What a node does with its backup on request (cluster/backups.h). It has no thread while nobody asks. The
  * "action" of a request is a query of catalog.h, or one of these:
  *
- *   state   that of backup_state, and whether the node "hasVolumes"
+ *   state   that of backup_state, and whether the node "hasVolumes". With "check", it reads the target
+ *           for the names of the "volumes" that have a copy, or why it is "unusable"
  *   now     makes a backup round
  *   volume  creates the volume that a "claim" in a "namespace" names, from the old "volume" and its "copy"
  *   file    restores a file into the volume of that claim (restore_file.h)

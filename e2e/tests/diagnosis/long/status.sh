@@ -58,6 +58,14 @@ show 1
 check_equal "$(member 3 .state)" "Healthy 0"
 show 3
 
+echo "the backup's disk is unplugged, and replaced by an empty one"
+mv backup unplugged
+check_equal "$(member 1 '[.state, .ifNodeDies[].loses]')" '["Degraded","Everything"] 1'
+mkdir backup
+check_equal "$(member 1 '[.state, .ifNodeDies[].loses]')" '["Degraded","Everything"] 1'
+for i in 1 2; do wait_for 120 "$KATENA" backup now --data-dir "$(net_dir $i)"; done
+wait_equal 60 '["Healthy","SinceBackup"] 0' member 1 '[.state, .ifNodeDies[].loses]'
+
 echo "a user who may see little"
 "$KATENA" kubeconfig --data-dir "$(net_dir 1)" --user clerk >clerk.yaml
 check_equal "$("$KATENA" status --kubeconfig clerk.yaml -o json | jq -r .state || true)" Unknown

@@ -1,5 +1,5 @@
 /*
- * GET  /katena/v1/backups       the state of each node's backup
+ * GET  /katena/v1/backups       the state of each node's backup; with ?check=true, each reads its target
  * GET  /katena/v1/backups/NODE  what that node's backup contains, with ?at= and ?namespace=
  * POST /katena/v1/backups/NODE  any request of backup/service.h; without NODE, to this node
  */
@@ -35,7 +35,7 @@ static int backups_get(struct api_exchange *x)
                       exchange_argument(x, "namespace", NULL));
         return forward(x, question);
     }
-    return exchange_reply(x, backups_states(x->server));
+    return exchange_reply(x, backups_states(x->server, !strcmp(exchange_argument(x, "check", ""), "true")));
 }
 
 static int backups_post(struct api_exchange *x)

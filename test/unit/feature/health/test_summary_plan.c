@@ -113,7 +113,37 @@ static void test_the_worst_losses_come_first(void **state)
     assert_string_equal(json_str(json_array_get(losses, 2), "claim"), "kept");
 }
 
+static void test_only_a_copy_in_the_target_limits_a_loss(void **state)
+{
+    (void)state;
+#define BACKED_UP(name) "{'claim':'" name "','volume':'" name "','ifNodeDies':{'loses':'SinceBackup'}}"
+#define CLAIMS "'claims':{'items':[" BACKED_UP("old") "," BACKED_UP("new") "]}"
+    json_auto_t *status =
+        summarize(CLAIMS ",'backups':{'items':[{'node':'a','target':'/b','volumes':['old']}]}");
+    const json_t *losses = json_at(status, "ifNodeDies");
+    assert_string_equal(json_str(json_array_get(losses, 0), "claim"), "new");
+    assert_string_equal(json_str(json_array_get(losses, 0), "loses"), "Everything");
+    assert_string_equal(json_str(json_array_get(losses, 1), "loses"), "SinceBackup");
+    assert_string_equal(json_str(status, "state"), "Healthy");
+
+    json_auto_t *emptied =
+        summarize(CLAIMS ",'backups':{'items':[{'node':'a','target':'/b','volumes':[],'unusable':'gone'}]}");
+    assert_string_equal(json_str(json_array_get(json_at(emptied, "ifNodeDies"), 1), "loses"), "Everything");
+    assert_member(json_at(emptied, "next"), "['katena backup now']");
+    assert_string_equal(json_str(emptied, "state"), "Degraded");
+}
+
+static void test_a_load_balancer_without_an_address_is_a_problem(void **state)
+{
+    (void)state;
+    json_auto_t *status =
+        summarize("'troubles':{'troubles':[" TROUBLE("LoadBalancerPending", "false", "It has none") "]}");
+    assert_string_equal(json_str(status, "state"), "Degraded");
+}
+
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_only_a_copy_in_the_target_limits_a_loss),
+    cmocka_unit_test(test_a_load_balancer_without_an_address_is_a_problem),
     cmocka_unit_test(test_absent_nodes_are_problems_once),
     cmocka_unit_test(test_a_finding_replaces_the_symptom),
     cmocka_unit_test(test_only_a_diagnosis_makes_a_symptom_harmless),
