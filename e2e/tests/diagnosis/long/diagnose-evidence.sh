@@ -106,7 +106,7 @@ fault_trash() {
     k wait --for 'jsonpath={.status.phase}=Bound' pvc/data --timeout 120s
     k delete pvc data
     object v1 PersistentVolumeClaim data "$spec"
-    expect 'katena undo -n trash pvc/data'
+    expect 'katena volume trash restore pvc-'
 }
 
 # ---- hops ----

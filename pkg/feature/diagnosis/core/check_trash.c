@@ -15,8 +15,8 @@ static bool has_chosen_data(const struct graph *g, const json_t *claim)
            json_at(claim, "spec", "dataSourceRef");
 }
 
-/* The entry that expires first. NULL: there is none, or the claim is just getting one back. */
-static const json_t *find_namesake(struct graph *g, const json_t *claim)
+/* The entry that expires first, of *count. NULL: there is none, or the claim is just getting one back. */
+static const json_t *find_namesake(struct graph *g, const json_t *claim, int *count)
 {
     const json_t *first = NULL;
     json_each (entry, graph_spend(g, json_array_size(g->facts->trash) / 4) ? g->facts->trash : NULL) {
@@ -25,6 +25,7 @@ static const json_t *find_namesake(struct graph *g, const json_t *claim)
             continue;
         if (json_is(json_str_or_empty(entry, "volume"), claim, "spec", "volumeName"))
             return NULL;
+        ++*count;
         if (!first || json_time(entry, "expires") < json_time(first, "expires"))
             first = entry;
     }
@@ -33,16 +34,19 @@ static const json_t *find_namesake(struct graph *g, const json_t *claim)
 
 bool check_trash(struct finding *f, const json_t *claim)
 {
-    const char *namespace = kube_namespace(claim), *name = kube_name(claim);
-    const json_t *entry = find_namesake(f->g, claim);
+    const char *namespace = kube_namespace(claim);
+    int count = 0;
+    const json_t *entry = find_namesake(f->g, claim, &count);
     if (!entry || kube_deleting(claim) || revive_is_ephemeral_claim(claim) || has_chosen_data(f->g, claim))
         return false;
     f->since_us = kube_created(claim);
-    f->hint =
-        graph_text(f->g,
-                   "`katena undo -n %s pvc/%s` brings the data back as a second claim. If it is not needed, "
-                   "`katena volume trash purge %s/%s` deletes it, and ends this finding",
-                   namespace, name, namespace, name);
+    const char *volume = json_str_or_empty(entry, "volume");
+    f->hint = graph_text(
+        f->g,
+        "%s`katena volume trash restore %s` brings the data back as a second claim. If it is not needed, "
+        "`katena volume trash purge %s` deletes it",
+        count > 1 ? "`katena volume trash list` has several volumes of this claim. For the oldest, " : "",
+        volume, volume);
     finding_cause(f, "DataInTrash", claim,
                   "is new, and the data of the deleted claim of that name is only kept in the trash of node "
                   "%s until %s",

@@ -115,7 +115,9 @@ const char *hint_unsuitable_volume(struct graph *g, const json_t *claim)
     const json_t *closest =
         graph_get(g, "PersistentVolume", "", json_str_or_empty(claim, "spec", "volumeName"));
     int best = 0;
-    json_each (volume, closest ? NULL : graph_list(g, "PersistentVolume", "")) {
+    json_each (volume, *json_str_or_empty(claim, "spec", "volumeName")
+                           ? NULL
+                           : graph_list(g, "PersistentVolume", "")) {
         bool same_class = kube_equal(json_at(volume, "spec", "storageClassName"),
                                      json_at(claim, "spec", "storageClassName"));
         bool free_for_it = !json_at(volume, "spec", "claimRef") ||

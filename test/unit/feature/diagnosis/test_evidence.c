@@ -856,8 +856,8 @@ static void test_a_new_claim_whose_data_is_in_the_trash(void **state)
     expect("DataInTrash PersistentVolumeClaim");
     assert_string_equal(first("symptom", "message"), "Deployment shop/web probably runs on an empty volume");
     expect_part(first("cause", "message"), "node barn until 2026-01-02T11:00:05Z");
-    expect_part(first("hint"), "katena undo -n shop pvc/data");
-    expect_part(first("hint"), "katena volume trash purge shop/data");
+    expect_part(first("hint"), "katena volume trash restore old");
+    expect_part(first("hint"), "katena volume trash purge old");
     assert_string_equal(found("Deployment"), "DataInTrash PersistentVolumeClaim");
     json_set_str(entry, "namespace", "other");
     expect("");
