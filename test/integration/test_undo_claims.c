@@ -242,6 +242,21 @@ static void test_a_claim_whose_data_is_gone_stays_pending(void **state)
     assert_string_equal(json_str_or_empty(claim, "spec", "volumeName"), volume_name);
 }
 
+static void test_data_whose_volume_object_was_deleted_is_not_called_gone(void **state)
+{
+    (void)state;
+    provision();
+    struct change claim = delete_and_retain(), volume = user_deletes(&volumes, volume_name);
+    eventually(!exists(&volumes, NULL, volume_name));
+    undo(by_id(claim));
+    assert_volume("deleted");
+    assert_false(is_complete());
+    undo(by_id(volume));
+    undo(by_id(claim));
+    assert_true(is_complete());
+    assert_data_is_back();
+}
+
 static void test_an_undo_is_repeated_when_the_node_of_the_volume_is_back(void **state)
 {
     (void)state;
@@ -490,6 +505,7 @@ static const struct CMUnitTest tests[] = {
     UNDO_TEST(test_retained_data_that_a_pod_uses_is_not_called_gone),
     UNDO_TEST(test_a_volume_that_another_claim_has_got_is_not_taken),
     UNDO_TEST(test_a_claim_whose_data_is_gone_stays_pending),
+    UNDO_TEST(test_data_whose_volume_object_was_deleted_is_not_called_gone),
     UNDO_TEST(test_an_undo_is_repeated_when_the_node_of_the_volume_is_back),
     UNDO_TEST(test_a_volume_that_is_about_to_be_deleted_is_not_bound_again),
     UNDO_TEST(test_no_workload_is_created_while_its_claim_is_refused),

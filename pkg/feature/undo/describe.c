@@ -20,6 +20,7 @@ static const struct {
                                    "stays Pending until you repeat the undo"},
     [VOLUME_GONE] = {"gone", "its data is gone, so the claim stays Pending. Fill it from a backup with "
                              "`katena restore pvc/NAME`, or delete it to begin with an empty volume"},
+    [VOLUME_DELETED] = {"deleted", NULL},
     [VOLUME_RETAINED] = {"retained", NULL},
     [VOLUME_BESIDE] = {"restored", NULL},
 };
@@ -92,13 +93,24 @@ static char *describe_retained_data(const struct step *step)
         names_another ? "delete the claim again, and " : "", name);
 }
 
+/* What the table of states has no fixed text for, the caller's; or NULL. */
+static char *describe_data(const struct step *step)
+{
+    if (step->volume_state == VOLUME_RETAINED)
+        return describe_retained_data(step);
+    if (step->volume_state == VOLUME_DELETED)
+        return mem_printf(
+            "its PersistentVolume was deleted too, but not the data. Run `katena undo pv/%s`, and then "
+            "repeat this undo",
+            kube_name(step->volume));
+    return step->beside ? describe_data_beside(step) : NULL;
+}
+
 static json_t *describe_step(const struct step *step)
 {
     const struct step_decision *decision = &step->decision;
     bool is_claim = step_is_claim(step);
-    mem_auto char *data = step->volume_state == VOLUME_RETAINED ? describe_retained_data(step)
-                          : step->beside                        ? describe_data_beside(step)
-                                                                : NULL;
+    mem_auto char *data = describe_data(step);
     json_t *item = undo_describe_key(&step->write->key);
     buf_auto struct buf text = BUF_INIT;
     if (decision->action == STEP_UPDATE)

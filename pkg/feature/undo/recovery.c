@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "codec/json_texts.h"
+#include "helpers/network.h"
 
 #define REPORTED_MAX 200
 #define SCRATCH_PODS_MAX 1000 /* they have to fit into a request; a repeated undo takes the next ones */
@@ -79,10 +80,18 @@ static int note_workload(struct undo *undo, const struct workload *w, void *foun
     return 0;
 }
 
+/* Of a Service or an Ingress. */
+static bool has_address(const json_t *object)
+{
+    return json_array_size(json_at(object, "status", "loadBalancer", "ingress"));
+}
+
 bool undo_has_workloads(struct undo *undo)
 {
+    const struct step *step;
     struct err err;
     bool found = false;
+    undo_each_step(undo, step) found |= !step->hidden && has_address(step->facts.deleted);
     return undo_visit_workloads(undo, note_workload, &found, &err) || found;
 }
 
@@ -211,6 +220,27 @@ static void check_claims(const struct undo *undo, struct round *round)
     }
 }
 
+/* Another may have taken its port or its address meanwhile. */
+static void check_addresses(const struct undo *undo, struct round *round)
+{
+    const struct step *step;
+    undo_each_step(undo, step)
+    {
+        const json_t *live = step->facts.live;
+        if (step->hidden || !has_address(step->facts.deleted) || !live || has_address(live))
+            continue;
+        const char *why = json_str(kube_condition(live, NETWORK_BALANCED), "message");
+        json_t *item = undo_describe_key(&step->write->key);
+        json_set_str(item, "kind", json_str_or_empty(live, "kind"));
+        json_set_str(item, "state", "waiting");
+        json_object_set_new(item, "message",
+                            json_sprintf("it has no address%s%s", why ? ": " : "", why ?: ""));
+        json_array_append_new(round->workloads, item);
+        round->waiting = true;
+        round->remaining++;
+    }
+}
+
 int undo_recover_workloads(struct undo *undo, json_t **out, struct err *err)
 {
     json_auto_t *workloads = json_array();
@@ -224,6 +254,7 @@ int undo_recover_workloads(struct undo *undo, json_t **out, struct err *err)
         rc = undo_visit_workloads(undo, recover_workload, &round, err);
     }
     check_claims(undo, &round);
+    check_addresses(undo, &round);
     if (!rc)
         *out = json_pack("{sO sI sb sb ss}", "workloads", workloads, "remaining", (json_int_t)round.remaining,
                          "recovering", round.waiting, "recovered", !round.waiting && !round.failed, "session",

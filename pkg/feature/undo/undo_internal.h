@@ -34,6 +34,7 @@ enum volume_state {
     VOLUME_IN_TRASH,
     VOLUME_UNKNOWN, /* its node does not answer, or has not finished deleting it */
     VOLUME_GONE,
+    VOLUME_DELETED,  /* its PersistentVolume was deleted under the policy Retain, which leaves the data */
     VOLUME_RETAINED, /* its node has retained it as `volume`, which is in use or has a new name */
     VOLUME_BESIDE,   /* the claim `beside` has it already */
 };
@@ -60,7 +61,7 @@ struct step {
 static inline bool step_lacks_data(const struct step *step)
 {
     return step->volume_state == VOLUME_GONE || step->volume_state == VOLUME_UNKNOWN ||
-           step->volume_state == VOLUME_RETAINED;
+           step->volume_state == VOLUME_RETAINED || step->volume_state == VOLUME_DELETED;
 }
 
 struct undo {

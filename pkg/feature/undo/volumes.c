@@ -114,6 +114,8 @@ static enum volume_state look_up(const struct undo *undo, struct step *step, str
         return VOLUME_GONE;
     if (live)
         return is_being_reclaimed(live) ? VOLUME_UNKNOWN : VOLUME_RELEASED;
+    if (!strcmp(json_str_or_empty(step->volume, "spec", "persistentVolumeReclaimPolicy"), "Retain"))
+        return VOLUME_DELETED;
     int rc = volume_trash_check(undo->caller->server, step->volume, err);
     return !rc ? VOLUME_IN_TRASH : rc == ERR_GONE ? VOLUME_GONE : VOLUME_UNKNOWN;
 }
@@ -198,7 +200,8 @@ static int find_volume(struct undo *undo, struct step *step, int64_t deadline_us
     do
         step->volume_state = look_up(undo, step, &why);
     while (step->volume_state == VOLUME_UNKNOWN && undo_pause(undo, deadline_us));
-    if (step->volume_state == VOLUME_GONE && find_renamed(undo, step))
+    if ((step->volume_state == VOLUME_GONE || step->volume_state == VOLUME_DELETED) &&
+        find_renamed(undo, step))
         step->volume_state = VOLUME_RETAINED;
     if (why.code && (step->volume_state == VOLUME_UNKNOWN || step->volume_state == VOLUME_GONE))
         step->volume_error = mem_strdup(why.message);
@@ -267,6 +270,7 @@ int undo_bind_volume(struct undo *undo, struct step *step, const json_t *claim, 
     case VOLUME_IN_TRASH:
         return volume_trash_restore(undo->caller->server, step->volume, claim, err);
     case VOLUME_UNKNOWN:
+    case VOLUME_DELETED:
         return err_set(err, ERR_UNAVAILABLE, "its volume is not available yet");
     default:
         return 0;
