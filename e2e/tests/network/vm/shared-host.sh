@@ -120,7 +120,7 @@ phase_NetworkManager() {
     step_with_lease 'systemctl restart NetworkManager'
     step_with_lease 'nmcli connection down lan; nmcli connection up lan'
     # After a longer outage, the node has to come back from the address of the tunnel.
-    vm 'journalctl --lines=1 --cursor-file=/run/cursor >/dev/null; nmcli connection down lan'
+    vm 'journalctl --unit=katena --lines=1 --cursor-file=/run/cursor >/dev/null; nmcli connection down lan'
     vm_wait 'journalctl --unit=katena --after-cursor="$(cat /run/cursor)" | grep "address changed to 10.2.0.2"'
     step_with_lease 'nmcli connection up lan'
     RESOLVER=53 step 'nmcli device modify eth0 ipv4.ignore-auto-dns yes ipv4.dns 10.99.0.53'
