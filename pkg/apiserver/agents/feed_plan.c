@@ -69,7 +69,7 @@ static json_t *reduce_node(const json_t *node)
     json_object_set_new(metadata, "annotations",
                         PICK(json_at(node, "metadata", "annotations"), NETWORK_LINK, NETWORK_LENT,
                              NETWORK_BALANCER, NETWORK_INGRESS_PORTS, NETWORK_GATEWAY_PORTS,
-                             NETWORK_INGRESS_YIELDS, AGENT_KEY, AGENT_SITE, PARTITION_AUTONOMOUS));
+                             NETWORK_INGRESS_YIELDS, (AGENT_KEY), (AGENT_SITE), PARTITION_AUTONOMOUS));
     json_object_set_new(status, "conditions",
                         json_pack("[{ss ss sO*}]", "type", "Ready", "status",
                                   kube_condition_status(node, "Ready"), "lastTransitionTime",

@@ -86,12 +86,17 @@ static bool has_address(const json_t *object)
     return json_array_size(json_at(object, "status", "loadBalancer", "ingress"));
 }
 
+static bool had_address(const struct step *step)
+{
+    return !step->hidden && step->decision.action != STEP_CONFLICT && has_address(step->facts.deleted);
+}
+
 bool undo_has_workloads(struct undo *undo)
 {
     const struct step *step;
     struct err err;
     bool found = false;
-    undo_each_step(undo, step) found |= !step->hidden && has_address(step->facts.deleted);
+    undo_each_step(undo, step) found |= had_address(step);
     return undo_visit_workloads(undo, note_workload, &found, &err) || found;
 }
 
@@ -227,7 +232,7 @@ static void check_addresses(const struct undo *undo, struct round *round)
     undo_each_step(undo, step)
     {
         const json_t *live = step->facts.live;
-        if (step->hidden || !has_address(step->facts.deleted) || !live || has_address(live))
+        if (!had_address(step) || !live || has_address(live))
             continue;
         const char *why = json_str(kube_condition(live, NETWORK_BALANCED), "message");
         json_t *item = undo_describe_key(&step->write->key);

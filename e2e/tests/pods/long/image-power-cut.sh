@@ -67,4 +67,4 @@ for name in old new; do
     wait_equal 60 "read whole" nk 1 logs $name
 done
 check_contains "$(cat node1.log)" "unpacking image katena.local/new:1 again"
-check_lacks "$(cat node1.log)" "unpacking image katena.local/old:1"
+check_no_match "unpacking image katena.local/old:1" node1.log
