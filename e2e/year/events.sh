@@ -214,6 +214,8 @@ replace_agent() {
 }
 
 restore_claim() {
+    [ "$1" != data-db-0 ] || shop scale statefulset/db --replicas 0
     shop delete pvc "$1" --ignore-not-found --timeout "${PATIENCE}s"
     wait_for 120 on "$ADMIN" katena restore -n shop "pvc/$1" --yes
+    [ "$1" != data-db-0 ] || shop scale statefulset/db --replicas 1
 }

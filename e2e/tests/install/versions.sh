@@ -103,11 +103,13 @@ for command in "token create --agent" "certificate rotate-ca" "committee enable"
     # shellcheck disable=SC2086 # its words
     check_fails "an earlier release has run in this cluster" "$KATENA" $command --data-dir "$(net_dir 3)"
 done
+net_end 2 TERM # with a block of the new level in its store, the first release would not start at all
 upgrade finish
 wait_equal 30 "${after/0/9}" programs
 check_contains "$(upgrade status)" "The upgrade is finished."
 check_fails "the cluster already has feature level 9" upgrade finish
-change_program 2 "$first_release"
+NET_PROGRAMS[2]=$first_release
+net_node_start 2
 wait_for 30 grep "the upgrade of the cluster is finished, and it runs 0.1.0" "$TEST_DIR/node2.log"
 nk 2 create configmap alone >/dev/null
 check_equal "$(net_acting 1)" 2

@@ -25,7 +25,7 @@ pod web 'trap "sleep 3; exit 0" TERM; httpd -p 80; sleep 1000 & wait' | k create
 k create service clusterip none --tcp 80
 address=$(k get service none -o 'jsonpath={.spec.clusterIP}')
 rules() { nft list ruleset | grep -cF -e "$address " -e 10.143.0.0/16 || true; }
-wait_equal 60 2 rules
+wait_equal 60 3 rules
 node_configure 'disable-kube-proxy: true'
 wait_equal 60 0 rules
 k wait --for condition=Ready --timeout 60s pod/web
@@ -33,7 +33,7 @@ wait_contains 60 "$address" k exec web -- nslookup -type=a "none.$NS.svc.cluster
 
 echo "a soft threshold evicts after its grace period, and lets the pod terminate"
 node_configure 'kubelet-arg: [eviction-soft=memory.available<1Ei, eviction-soft-grace-period=memory.available=1h]'
-wait_equal 60 2 rules
+wait_equal 60 3 rules
 k wait --for condition=MemoryPressure --timeout 60s node --all
 check_equal "$(k get pod web -o 'jsonpath={.status.phase}')" Running
 node_configure 'kubelet-arg: [eviction-soft=memory.available<1Ei, eviction-soft-grace-period=memory.available=1s, eviction-max-pod-grace-period=30]'

@@ -20,6 +20,7 @@
 #include "base/timefmt.h"
 #include "base/worker.h"
 #include "cgroup/pod_freeze.h"
+#include "client/agent_node.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "ledger/restored.h"
@@ -40,6 +41,7 @@
 #define LAST_CHANGES_S 3
 #define ROUND_ENDS_S 5
 #define TRIGGER_US INT64_C(2000000) /* for the other pods of a drain */
+#define AGENT_LOOK_US INT64_C(10000000)
 #define POINT_US INT64_C(5000000)
 #define LOOK_US 20000
 
@@ -68,7 +70,8 @@ struct backup {
     /* The rounds'. */
     struct repository vault;
     struct round_memory memory;
-    json_t *agent_copies; /* of struct round */
+    json_t *agent_copies;  /* of struct round */
+    json_t *absent_agents; /* likewise */
     int64_t round_us, prune_us, retry_us;
 
     pthread_mutex_t lock; /* for what follows, for the condition, and for round_hold_node */
@@ -330,6 +333,7 @@ static int make_round(struct backup *b, bool due, bool requested, json_t *gaps, 
                           .only_agents = due && !final_us ? NULL : askers,
                           .agent_copies = b->agent_copies,
                           .agent_outcomes = outcomes,
+                          .absent_agents = b->absent_agents,
                           .memory = &b->memory,
                           .damaged = damaged};
     fill_round(b, &round, gaps);
@@ -355,6 +359,25 @@ static void on_trigger(void *backup)
     reconciler_wake(b->rounds);
 }
 
+static bool is_connected(const struct backup *b, const char *agent)
+{
+    json_auto_t *node = NULL;
+    client_get(b->setup.client, &kube_nodes, NULL, agent, &node, &(struct err){0});
+    return kube_annotation(node, AGENT_SERVER);
+}
+
+/* A volume that has no copy only because its agent was away does not wait for the next regular round. */
+static void look_for_absent_agents(struct backup *b)
+{
+    const char *agent;
+    json_t *unused;
+    json_object_foreach(b->absent_agents, agent, unused)
+    {
+        if (is_connected(b, agent))
+            b->round_us = clock_mono_us();
+    }
+}
+
 static int64_t pass(void *arg)
 {
     struct backup *b = arg;
@@ -363,15 +386,17 @@ static int64_t pass(void *arg)
         return RECONCILE_NEVER;
     if (atomic_exchange(&b->triggered, false))
         b->round_us = MIN(b->round_us, clock_mono_us() + TRIGGER_US);
+    look_for_absent_agents(b);
     int64_t early_us = b->round_us - clock_mono_us(), every_us = b->setup.options->every_us;
     struct err err;
     if (asker < 0 && early_us > 0 && !b->final_us) {
         if (!agent_requests_waiting(b->requests))
-            return early_us;
+            return json_object_size(b->absent_agents) ? MIN(early_us, AGENT_LOOK_US) : early_us;
         make_round(b, false, false, NULL, &err);
         return 0;
     }
     json_auto_t *gaps = json_array();
+    json_object_clear(b->absent_agents);
     int rc = make_round(b, true, asker >= 0, gaps, &err);
     if (!b->interrupted)
         note(b, DATA, rc ? &err : NULL, asker >= 0);
@@ -514,6 +539,7 @@ struct backup *backup_start(const struct backup_setup *setup)
     repository_open(&b->vault, &b->options, b->node_name, &b->interrupted);
     b->journal = journal_start(&b->setup, &b->give_up, b->parts[OBJECTS].deadline, on_journal, b);
     b->agent_copies = json_object();
+    b->absent_agents = json_object();
     b->agents = round_agents_new(&b->setup, &b->give_up);
     b->rounds = reconciler_new(&(struct reconciler_options){
         "backup-data", setup->client, .node_name = b->node_name, .arg = b, .pass = pass, .resident = true});
@@ -571,6 +597,7 @@ static void *release(void *backup)
     round_memory_free(&b->memory);
     json_decref(b->unsaved);
     json_decref(b->agent_copies);
+    json_decref(b->absent_agents);
     if (b->runtime)
         cri_disconnect(b->runtime);
     pthread_mutex_destroy(&b->lock);

@@ -13,6 +13,10 @@
 #include "object/custom/crd_status.h"
 #include "object/registry.h"
 
+#define PREDECESSORS_MAX 4
+#define REPLACED_US \
+    INT64_C(600000000) /* a claim that is created later than this after a deletion is unrelated */
+
 /* ---- objects ---- */
 
 /* The backup's own keys, since it may be that of another cluster. */
@@ -117,7 +121,7 @@ static int find_kind(struct selection *s, const char *typed, struct err *err)
 static int rewind_to(struct selection *s, const struct resource_key *key, int64_t until_us, struct err *err)
 {
     int64_t last_us = 0;
-    int rc = run_last_alive(s->catalog->vault, key, until_us, &last_us, err);
+    int rc = run_last_alive(s->catalog->vault, key, NULL, until_us, &last_us, err);
     if (rc || !last_us)
         return rc;
     s->deleted = true;
@@ -134,7 +138,7 @@ static int rewind_to_volume(struct selection *s, const json_t *claim, struct err
     int64_t last_us = 0;
     if (!*key.name || moment_find(&s->moment, &key, &volume))
         return 0;
-    int rc = run_last_alive(s->catalog->vault, &key, s->at_us, &last_us, err);
+    int rc = run_last_alive(s->catalog->vault, &key, NULL, s->at_us, &last_us, err);
     return rc || !last_us ? rc : rewind_to(s, &s->root, last_us, err);
 }
 
@@ -145,6 +149,31 @@ bool selection_namespace_is_terminating(const struct selection *s)
     return kube_deleting(namespace);
 }
 
+static bool has_copy(const struct selection *s)
+{
+    json_auto_t *volume = catalog_volume(s, &s->root);
+    return json_at(volume, "copy");
+}
+
+/* A StatefulSet replaces a deleted claim with an empty one at once. Until the backup has a copy of that,
+ * whoever names the claim means the one before. */
+static int rewind_to_predecessor(struct selection *s, struct err *err)
+{
+    for (int i = 0; i < PREDECESSORS_MAX && !has_copy(s); i++) {
+        json_auto_t *claim = selection_get(s, &s->root, NULL);
+        int64_t created_us = kube_created(claim), last_us = 0;
+        if (claim && run_last_alive(s->catalog->vault, &s->root, kube_uid(claim), s->at_us, &last_us, err))
+            return err->code;
+        if (!last_us || created_us - last_us > REPLACED_US)
+            break;
+        s->deleted = true;
+        s->at_us = last_us;
+        if (load(s, err))
+            return err->code;
+    }
+    return 0;
+}
+
 /* A terminating namespace loses its objects one by one, so a StatefulSet may have outlived its claims. */
 static int rewind_to_intact(struct selection *s, struct err *err)
 {
@@ -152,7 +181,8 @@ static int rewind_to_intact(struct selection *s, struct err *err)
     if ((!latest || kube_deleting(latest)) && rewind_to(s, &s->root, s->at_us, err))
         return err->code;
     json_auto_t *alive = selection_get(s, &s->root, NULL);
-    if (key_is_core(&s->root, "persistentvolumeclaims") && rewind_to_volume(s, alive, err))
+    if (key_is_core(&s->root, "persistentvolumeclaims") &&
+        (rewind_to_volume(s, alive, err) || rewind_to_predecessor(s, err)))
         return err->code;
     if (!selection_namespace_is_terminating(s))
         return 0;

@@ -183,6 +183,18 @@ static void skip(struct round *r, const json_t *order, const char *why)
         fail(r, text);
 }
 
+static void skip_absent(struct round *r, const char *agent, const json_t *order)
+{
+    const json_t *volume;
+    size_t i;
+    skip(r, order, "is not connected");
+    json_array_foreach(json_at(order, "volumes"), i, volume)
+    {
+        if (!json_at(r->agent_copies, kube_name(volume)))
+            json_object_set_new(r->absent_agents, agent, json_true());
+    }
+}
+
 /* ---- a round ---- */
 
 static void begin_copy(struct round *r, json_t *order)
@@ -278,7 +290,7 @@ json_t *round_agents_begin(struct round *r)
         bool wanted = r->only_agents ? json_at(r->only_agents, agent) != NULL : !r->final;
         bool connected = kube_annotation(json_at(order, "node"), AGENT_SERVER) != NULL;
         if (wanted && !connected)
-            skip(r, order, "is not connected");
+            skip_absent(r, agent, order);
         if (!wanted || !connected)
             json_object_del(orders, agent);
         else if (!take_result(r, agent))

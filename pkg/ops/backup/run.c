@@ -144,17 +144,19 @@ int run_head_at(struct repository *vault, int64_t at_us, json_t **head, struct e
 
 struct lifetime {
     const struct resource_key *key;
+    const char *except;
     int64_t until_us;
     bool alive;
     int64_t last_us;
 };
 
-static bool is_being_deleted(const struct state_object *object)
+static bool counts_as_alive(const struct lifetime *life, const struct state_object *object)
 {
     json_auto_t *parsed = object->encoding == TX_CONTENT_PLAIN
                               ? json_parse_stored(object->content, object->content_len, NULL)
                               : NULL;
-    return json_at(parsed, "metadata", "deletionTimestamp");
+    return !json_at(parsed, "metadata", "deletionTimestamp") &&
+           !(life->except && !strcmp(json_str_or_empty(parsed, "metadata", "uid"), life->except));
 }
 
 static int follow_part(struct lifetime *life, int64_t run, const struct buf *part, struct err *err)
@@ -167,7 +169,7 @@ static int follow_part(struct lifetime *life, int64_t run, const struct buf *par
             break;
         bool was_alive = life->alive;
         if (!key_compare(&entry.object.key, life->key))
-            life->alive = !entry.deleted && !is_being_deleted(&entry.object);
+            life->alive = !entry.deleted && counts_as_alive(life, &entry.object);
         if (life->alive)
             life->last_us = MAX(run, entry.time_us);
         else if (was_alive)
@@ -176,12 +178,12 @@ static int follow_part(struct lifetime *life, int64_t run, const struct buf *par
     return 0;
 }
 
-int run_last_alive(struct repository *vault, const struct resource_key *key, int64_t until_us,
-                   int64_t *time_us, struct err *err)
+int run_last_alive(struct repository *vault, const struct resource_key *key, const char *except,
+                   int64_t until_us, int64_t *time_us, struct err *err)
 {
     numbers_auto struct numbers runs = {0};
     buf_auto struct buf part = BUF_INIT;
-    struct lifetime life = {.key = key, .until_us = until_us};
+    struct lifetime life = {.key = key, .except = except, .until_us = until_us};
     int rc = repository_numbers(vault, RUN_HEADS, &runs, err);
     for (size_t r = runs.count; !rc && !life.last_us && r-- > 0;) {
         if (runs.at[r] > until_us)

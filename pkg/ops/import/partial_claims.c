@@ -97,7 +97,8 @@ static int plan_existing(struct partial *p, struct step *step, struct err *err)
     if (!step->volume)
         return 0;
     if (!*json_str_or_empty(step->existing, "spec", "volumeName")) {
-        plan_without_data(p, step, "a new claim has its name: delete that first",
+        plan_without_data(p, step,
+                          "a new claim has its name: scale down what creates it, and delete it first",
                           "it stays and gets an empty volume");
         return 0;
     }

@@ -55,6 +55,17 @@ katena backup now
 katena restore pvc/data-db-0 -n shop --yes
 wait_equal 120 precious rows shop
 
+echo "the empty claim that a StatefulSet creates does not hide the deleted one"
+wait_for 120 katena backup now
+nk 1 -n shop delete pvc/data-db-0 pod/db-0
+wait_for 120 nk 1 -n shop exec db-0 -- true
+check_fails "delete the claim first" katena restore pvc/data-db-0 -n shop --yes
+nk 1 -n shop scale statefulset/db --replicas 0
+nk 1 -n shop delete pvc/data-db-0
+katena restore pvc/data-db-0 -n shop --yes
+nk 1 -n shop scale statefulset/db --replicas 1
+wait_equal 120 precious rows shop
+
 echo "an object of a deleted namespace comes from before that deletion began, even if there is a new namespace"
 katena backup now
 nk 1 delete namespace shop
