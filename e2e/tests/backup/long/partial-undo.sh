@@ -57,8 +57,8 @@ wait_equal 120 precious rows shop
 
 echo "the empty claim that a StatefulSet creates does not hide the deleted one"
 wait_for 120 katena backup now
-nk 1 -n shop delete pvc/data-db-0 pod/db-0
-wait_for 120 nk 1 -n shop exec db-0 -- true
+nk 1 -n shop delete pvc/data-db-0 pod/db-0 --wait=false # kubectl may take the successor for the deleted one, and wait for ever
+wait_for 120 nk 1 -n shop exec db-0 -- test ! -e /data/rows
 check_fails "delete the claim first" katena restore pvc/data-db-0 -n shop --yes
 nk 1 -n shop scale statefulset/db --replicas 0
 nk 1 -n shop delete pvc/data-db-0
