@@ -69,7 +69,8 @@ static int make_copies(struct round *r, struct err *err)
 {
     struct volume_copy copies[KEPT_GROUP_MAX];
     size_t count = 0;
-    char now[TIMEFMT_MAX];
+    char began[TIMEFMT_MAX]; /* a copy has every write before its time */
+    timefmt_seconds(began, clock_wall_us() / REPLICATION_SECOND);
     each_member(m, r)
     {
         struct kept_pass *p = m->p;
@@ -81,10 +82,9 @@ static int make_copies(struct round *r, struct err *err)
         each_member(m, r) keep_for_next_attempt(m->p);
         return err->code;
     }
-    timefmt_seconds(now, clock_wall_us() / REPLICATION_SECOND);
     each_member(m, r)
     {
-        if (record_copy(m, &copies[m - r->members].index, now, err))
+        if (record_copy(m, &copies[m - r->members].index, began, err))
             return err->code;
     }
     return 0;
