@@ -152,6 +152,22 @@ find_uploads() {
     fi
 }
 
+image_knows_a_server() {
+    local i
+    [ "${ROLE[$1]}" = server ] || return 0
+    for i in $(servers); do ((i == $1 || INSTALLED[i] > ${IMAGE_TIME[$1]%.*})) || return 0; done
+    return 1
+}
+
+# A server that knows none of the others cannot catch up.
+replace_outdated() {
+    ADMIN=$(servers | grep -vx "$1" | head -1)
+    check_reported "node$1"
+    host_cut_power "$1"
+    replace_server "$1"
+    excuse "$1" "$BACKUP_TIME"
+}
+
 # The first draw takes an image of the disk, and the next one goes back to it. The only server would take the objects back too.
 may_old_image() { is_calm && [ "$1" != $SPARE ] && [ "$(servers)" != "$1" ]; }
 begin_old_image() {
@@ -162,7 +178,11 @@ begin_old_image() {
         mv "image$1" "disk$1"
         host_on "$1"
         excuse "$1" "${IMAGE_TIME[$1]}"
-        ! grep -q '^web ' "claims$1" || find_uploads "$1"
+        if ! image_knows_a_server "$1"; then
+            replace_outdated "$1"
+        elif grep -q '^web ' "claims$1"; then
+            find_uploads "$1"
+        fi
     else
         IMAGE_TIME[$1]=$EPOCHREALTIME
         fsfreeze --freeze "$(net_dir "$1")"

@@ -4,6 +4,7 @@
 SUBNET=10.99.0
 ROLE=()    # by node: server or agent, for those in the cluster
 PROGRAM=() # by node: the package that it has
+INSTALLED=() # by node: when
 
 address_of() { echo "$SUBNET.$1"; }
 servers() {
@@ -54,7 +55,7 @@ host_new() {
     else
         configure "$1" role "agent: true"
     fi
-    ROLE[$1]=$2 PROGRAM[$1]=$3
+    ROLE[$1]=$2 PROGRAM[$1]=$3 INSTALLED[$1]=$EPOCHSECONDS
 }
 
 # host_join I SERVER [SETTING...]
