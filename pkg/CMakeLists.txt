@@ -67,9 +67,9 @@ katena_component(control/helm DEPS cel pki helpers reconcile LIBS PkgConfig::ZLI
 katena_component(control/manifest DEPS blob reconcile)
 
 # The container runtime and its images
+katena_component(runtime/cgroup DEPS client)
 katena_component(runtime/cri DEPS cgroup codec pack pattern LIBS PkgConfig::NGHTTP2 PkgConfig::PROTOBUF_C PkgConfig::ZLIB)
 include(runtime/cri/messages.cmake)
-katena_component(runtime/cgroup DEPS client)
 katena_component(runtime/image DEPS blob client cri)
 
 # Volumes
