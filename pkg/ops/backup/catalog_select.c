@@ -14,8 +14,7 @@
 #include "object/registry.h"
 
 #define PREDECESSORS_MAX 4
-#define REPLACED_US \
-    INT64_C(600000000) /* a claim that is created later than this after a deletion is unrelated */
+#define REPLACED_US INT64_C(600000000) /* at most between a deletion and the successor */
 
 /* ---- objects ---- */
 

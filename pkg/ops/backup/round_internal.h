@@ -42,8 +42,7 @@ struct round {
     const json_t *only_agents; /* not NULL: it copies no agents but these members, which have asked for it */
     json_t *agent_copies;      /* by volume: the newest */
     json_t *agent_outcomes;    /* by agent: {"NAMESPACE/CLAIM": why it has no new copy, or ""} */
-    json_t
-        *absent_agents; /* gets those as members that are not connected, and have a volume without a copy */
+    json_t *absent_agents;     /* gets those that are not connected, and have a volume without a copy */
 
     struct round_memory *memory;
     json_t *damaged; /* the chunks that were recorded as such at its start, as members */
