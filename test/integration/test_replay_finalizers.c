@@ -183,6 +183,10 @@ static void test_dependents_wait_for_a_finalizer_further_down(void **state)
     "storageClassName':'',"                                                                     \
     "'resources':{'requests':{'storage':'1Gi'}}}}"
 
+#define VOLUME                                                                                          \
+    "{'metadata':{'name':'disk'},'spec':{'accessModes':['ReadWriteOnce'],'capacity':{'storage':'1Gi'}," \
+    "'hostPath':{'path':'/disk'}}}"
+
 static bool volume_is(struct api_fixture *side, const char *phase)
 {
     json_auto_t *volume = api_ok(side, 200, API_GET, "persistentvolumes", "", "disk", NULL);
@@ -198,9 +202,7 @@ static bool claim_is_bound(struct api_fixture *side)
 static void make_claim(struct api_fixture *side)
 {
     create(side, "serviceaccounts", "{'metadata':{'name':'default'}}");
-    make(side, "persistentvolumes", "",
-         "{'metadata':{'name':'disk'},'spec':{'accessModes':['ReadWriteOnce'],'capacity':{'storage':'1Gi'},"
-         "'hostPath':{'path':'/disk'}}}");
+    make(side, "persistentvolumes", "", VOLUME);
     create(side, "persistentvolumeclaims", CLAIM);
     RECONCILE_UNTIL(side, volume_is(side, "Bound") && claim_is_bound(side))
 }
@@ -228,6 +230,41 @@ static void test_a_claim_keeps_its_volume_while_it_is_held(void **state)
                           : !exists(&s.winner, "persistentvolumeclaims", "default", "data"));
         end();
     }
+}
+
+static void make_mounted_claim(struct api_fixture *side)
+{
+    make_claim(side);
+    create(side, "pods",
+           "{'metadata':{'name':'p'},'spec':{'nodeName':'a','containers':[{'name':'c','image':'i'}],"
+           "'volumes':[{'name':'v','persistentVolumeClaim':{'claimName':'data'}}]}}");
+}
+
+/* As the trash does for an undo. The old claim goes only when the new one takes its name, because the removal
+ * of its pod is not replayed. */
+static void test_a_volume_that_was_created_again_follows_its_claim(void **state)
+{
+    (void)state;
+    cut(make_mounted_claim);
+    api_do(&s.loser, 200, API_DELETE, "persistentvolumeclaims", "default", "data", NULL);
+    act_as(ACCOUNT "pod-garbage-collector");
+    api_do(&s.loser, 200, API_DELETE, "pods", "default", "p", "{\"gracePeriodSeconds\":0}");
+    RECONCILE_UNTIL(&s.loser, volume_is(&s.loser, "Released"))
+    act_as("system:kube-local-volumes");
+    api_do(&s.loser, 200, API_DELETE, "persistentvolumes", "", "disk", NULL);
+    RECONCILE_UNTIL(&s.loser, !exists(&s.loser, "persistentvolumes", "", "disk"))
+    act_as("alice");
+    create(&s.loser, "persistentvolumeclaims", CLAIM);
+    act_as("system:kube-local-volumes");
+    make(&s.loser, "persistentvolumes", "", VOLUME);
+    RECONCILE_UNTIL(&s.loser, volume_is(&s.loser, "Bound") && claim_is_bound(&s.loser))
+    heal();
+    json_auto_t *claim = get("persistentvolumeclaims", "data");
+    json_auto_t *volume = api_ok(&s.winner, 200, API_GET, "persistentvolumes", "", "disk", NULL);
+    assert_false(kube_deleting(claim));
+    assert_string_equal(json_str_or_empty(volume, "spec", "claimRef", "uid"), kube_uid(claim));
+    assert_conflicts(0);
+    end();
 }
 
 /* ---- what is reported ---- */
@@ -332,6 +369,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_an_orphan_deletion_releases_all_dependents),
     cmocka_unit_test(test_dependents_wait_for_a_finalizer_further_down),
     cmocka_unit_test(test_a_claim_keeps_its_volume_while_it_is_held),
+    cmocka_unit_test(test_a_volume_that_was_created_again_follows_its_claim),
     cmocka_unit_test(test_a_finalizer_is_not_reported_as_lost),
     cmocka_unit_test(test_a_change_that_a_finalizer_holds_is_not_lost_yet),
     cmocka_unit_test(test_the_dependents_of_an_owner_that_waits_are_not_lost_yet),

@@ -22,7 +22,7 @@ struct step_progress {
     uint8_t tries;    /* rounds in which it did not come in */
     uint8_t refusals; /* of itself as it is, or as a copy */
     bool dropped;     /* by its policy, or with its cause */
-    bool let_go;      /* its policy is ORPHAN_AS_IS, and it did not hold */
+    bool let_go;      /* its policy is ORPHAN_AS_IS, and it did not hold or lacked its cause */
     bool in_round;    /* while included and later are being found */
     bool included;    /* as of the round at hand, as is the next one */
     uint32_t later;   /* the next step of its object that is included; MERGE_NONE: none */

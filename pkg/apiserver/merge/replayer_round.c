@@ -295,9 +295,19 @@ static bool may_free_name(struct round *r, const struct move *m)
            !orphan_keeps_name(r->server, key_of(r, m), trial->fork_rv);
 }
 
+/* The cause of a dropped step may have come since: a claim that waits for a pod is removed only when a new
+ * one takes its name, which is after the deletion of its volume. */
+static bool has_cause_by_now(const struct cause_search *search, const struct merge_step *step)
+{
+    struct tx *tx = NULL;
+    bool has_cause = !orphan_tx_read(search->server, step->id, &tx) && !orphan_lacks_cause(search, tx);
+    tx_free(tx);
+    return has_cause;
+}
+
 /* Whether the branch had removed what stands in its way. A pod that was evicted or removed for being
  * unreachable may run well, and a controller's deletion counts only while its reason does. */
-static bool takes_name(struct round *r, const struct move *m)
+static bool takes_name(struct round *r, const struct move *m, const struct cause_search *search)
 {
     const struct tx *tx = m->trial->tx;
     const struct resource_key *key = &tx->outputs[0].key;
@@ -310,6 +320,8 @@ static bool takes_name(struct round *r, const struct move *m)
     if (!removal || !removal->let_go)
         return false;
     const struct merge_step *step = &r->pass->plan.steps[m->step->replaces];
+    if (removal->dropped && !has_cause_by_now(search, step))
+        return false;
     for (uint32_t k = 0; k < step->output_count; k++)
         if (step->outputs[k].object == m->step->outputs[0].object)
             return orphan_exists(r->server, key, r->pass->plan.lives[step->outputs[k].life].uid) &&
@@ -454,10 +466,11 @@ static bool draft_with_cause(struct round *r, struct move *m)
             put_off(r, m, after);
         else
             drop(m);
+        m->progress->let_go = !after && trial->lets_go;
         return true;
     }
     /* A plain creation destroys nothing, so it keeps its transaction unless its cause is going to fail. */
-    bool replaces = takes_name(r, m) && may_free_name(r, m);
+    bool replaces = takes_name(r, m, &search) && may_free_name(r, m);
     if (m->step->outputs[0].input || replaces || draft_is_forbidden(draft, cause.entry))
         draft_set_cause(draft, cause.entry);
     if (replaces) {
