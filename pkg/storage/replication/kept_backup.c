@@ -30,6 +30,13 @@ static bool member_has_copy_since(const struct kept_pass *p, int64_t time_us)
     return false;
 }
 
+/* Without a reachable copy, the volume waits for a member that has a newer one. */
+static bool is_best_source(const struct kept_pass *p, int64_t time_us)
+{
+    int64_t reachable_us = kept_source_time_us(&p->view);
+    return reachable_us ? reachable_us < time_us : !member_has_copy_since(p, time_us);
+}
+
 static int list_as_copy(struct kept_pass *p, const char *path, const char *time, struct err *err)
 {
     struct copy_memory memory = {0};
@@ -54,7 +61,7 @@ int kept_use_backup(struct kept_pass *p, struct err *err)
     mem_auto char *path = kept_backup_path(p);
     json_auto_t *note = local_volume_is_here(p->view.volume, p->keep->node) ? kept_note_read(path) : NULL;
     const char *time = json_str(note, "time");
-    if (!time || member_has_copy_since(p, kube_time(time)))
+    if (!time || !is_best_source(p, kube_time(time)))
         return 0;
     if (cow_open(path, err))
         return err->code;

@@ -329,6 +329,12 @@ json_t *kept_sources(const struct kept_view *v)
     return sources;
 }
 
+int64_t kept_source_time_us(const struct kept_view *v)
+{
+    json_auto_t *sources = kept_sources(v);
+    return kube_time(json_str(v->state, "on", json_or_empty_(json_array_get(sources, 0)), "time"));
+}
+
 bool kept_replica_is_lost(const struct kept_view *v)
 {
     return kept_node_lost(v, local_volume_node(v->volume)) || kept_is_abandoned(v->volume, v->state);

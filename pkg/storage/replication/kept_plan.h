@@ -97,6 +97,8 @@ int kept_rank(const struct kept_view *v, const char *node);
 bool kept_has_successor(const json_t *volume, const json_t *nodes);
 /* The nodes in reach that have a copy to go on with: the matching ones first, and then the newest. */
 json_t *kept_sources(const struct kept_view *v);
+/* The time of the copy on the first of those nodes; 0: there is none. */
+int64_t kept_source_time_us(const struct kept_view *v);
 /* Notes that it goes on elsewhere with this copy, before the volume names the new directory. */
 void kept_note_leaving(struct kept_view *v, const char *id);
 /* Whether it has gone on with this copy, the last time or one of those before. */

@@ -188,6 +188,18 @@ static void assert_nodes(json_t *names, const char *expected)
     json_decref(names);
 }
 
+static void a_backup_is_compared_with_the_newest_reachable_copy(void **state)
+{
+    (void)state;
+    json_set_str(json_at(v.state, "on", "c"), "time", "2026-01-01T10:00:00Z");
+    json_set_str(json_at(v.state, "on", "b"), "time", "2026-01-01T12:00:00Z");
+    assert_int_equal(kept_source_time_us(&v), kube_time("2026-01-01T12:00:00Z"));
+    json_object_del(v.live, "b");
+    assert_int_equal(kept_source_time_us(&v), kube_time("2026-01-01T10:00:00Z"));
+    json_object_del(v.live, "c");
+    assert_int_equal(kept_source_time_us(&v), 0);
+}
+
 static void an_allowed_agent_holds_copies_after_servers_and_never_the_volume(void **state)
 {
     (void)state;
@@ -378,6 +390,7 @@ static const struct CMUnitTest tests[] = {
     TEST(it_follows_an_evicted_pod_to_where_that_may_run),
     TEST(an_unused_volume_leaves_a_cordoned_node_for_where_its_last_pod_may_run),
     TEST(kept_means_that_some_node_could_take_over),
+    TEST(a_backup_is_compared_with_the_newest_reachable_copy),
     TEST(an_allowed_agent_holds_copies_after_servers_and_never_the_volume),
     TEST(an_agent_does_not_take_the_place_of_a_server),
     TEST(the_policy_says_which_side_fails_over),
