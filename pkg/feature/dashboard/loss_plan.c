@@ -41,10 +41,9 @@ static const json_t *surviving_copy(const json_t *volume, const json_t *state, c
 static json_t *loss_with_copy(const json_t *claim, const json_t *state, const json_t *copy)
 {
     const char *time = json_str_or_empty(copy, "time");
-    const char *reason = json_str_or_empty(kube_condition(claim, "Kept"), "reason");
     if (json_equal(json_at(copy, "id"), json_at(state, "last")))
         return loss("Nothing", "nothing: its final copy is on another node");
-    bool is_stuck = !strcmp(reason, "NoSpace") || !strcmp(reason, "NoEligibleNode");
+    bool is_stuck = storage_cannot_fail_over(kube_condition(claim, "Kept"));
     return json_pack(
         "{ss ss so}", "loses", "SinceCopy", "since", time, "message",
         json_sprintf("changes since %s%s", time, is_stuck ? ", and no node could take it over" : ""));

@@ -409,11 +409,13 @@ static bool judge_claim(json_t *problems, const json_t *claim, int64_t now_us)
     const char *not_kept =
         condition_says(claim, "Kept", "False") ?: condition_says(claim, STORAGE_MIRRORED_CONDITION, "False");
     const char *not_saved = condition_says(claim, "BackedUp", "False");
+    bool has_replica = storage_cannot_fail_over(kube_condition(claim, "Kept"));
     (void)now_us;
     if (!strcmp(json_str_or_empty(claim, "status", "phase"), "Lost"))
         return unwell(problems, PROBLEM_VOLUME_LOST, claim, "has lost its volume", "");
     if (not_kept)
-        problem_of_object(problems, PROBLEM_VOLUME_NOT_KEPT, claim, "is not replicated", not_kept);
+        problem_of_object(problems, PROBLEM_VOLUME_NOT_KEPT, claim,
+                          has_replica ? "cannot fail over" : "is not replicated", not_kept);
     if (not_saved)
         problem_of_object(problems, PROBLEM_BACKUP_INCOMPLETE, claim, "is not backed up", not_saved);
     return !not_kept && !not_saved;

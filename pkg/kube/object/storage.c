@@ -110,6 +110,12 @@ const char *storage_provisioner_for(const json_t *volume)
                                          : STORAGE_LOCAL;
 }
 
+bool storage_cannot_fail_over(const json_t *condition)
+{
+    const char *reason = json_str_or_empty(condition, "reason");
+    return !strcmp(reason, "NoSpace") || !strcmp(reason, "NoEligibleNode");
+}
+
 bool storage_is_kept(const json_t *volume)
 {
     return !strcmp(json_str_or_empty(volume, "metadata", "annotations", STORAGE_MADE_BY), STORAGE_KEPT);

@@ -89,6 +89,9 @@ bool storage_names_class(const json_t *claim);
 bool storage_is_built_in(const char *provisioner);
 bool storage_is_kept(const json_t *volume);
 bool storage_is_mirrored(const json_t *volume);
+/* Whether a claim's condition Kept, which may be NULL, says that the volume has a replica, but that no node
+ * could take it over. */
+bool storage_cannot_fail_over(const json_t *condition);
 bool storage_has_ext4(const json_t *volume); /* see STORAGE_IMAGE_FORMAT */
 /* Whether it is either: the volumes of that provisioner change their node, and are in the data directory. */
 bool storage_replicates(const char *provisioner);

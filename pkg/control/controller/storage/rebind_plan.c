@@ -391,10 +391,9 @@ static bool is_complete(const json_t *volume)
 static bool has_replica(const json_t *claim, const json_t *volume)
 {
     const json_t *condition = kube_condition(claim, storage_is_mirrored(volume) ? "Mirrored" : "Kept");
-    const char *reason = json_str_or_empty(condition, "reason");
     return storage_is_replicated(volume) &&
-           (!strcmp(json_str_or_empty(condition, "status"), "True") || !strcmp(reason, "NoEligibleNode") ||
-            !strcmp(reason, "NoSpace") || !strcmp(reason, "ImageRetained"));
+           (!strcmp(json_str_or_empty(condition, "status"), "True") || storage_cannot_fail_over(condition) ||
+            !strcmp(json_str_or_empty(condition, "reason"), "ImageRetained"));
 }
 
 /* The old volume's replicas end with it, so the new one has to have a copy by then, if it can get one. */

@@ -89,6 +89,26 @@ static void test_a_volume_that_is_not_kept(void **state)
                         "why");
 }
 
+static void test_a_volume_with_a_replica_is_not_called_unreplicated(void **state)
+{
+    (void)state;
+    static const char claim[] = "{'kind':'PersistentVolumeClaim','metadata':{'namespace':'shop','name':'db'},"
+                                "'status':{'conditions':[{'type':'Kept','status':'False','reason':'%s',"
+                                "'message':'why'}]}}";
+    static const char *const titles[][2] = {
+        {"NoCopy", "PersistentVolumeClaim shop/db is not replicated"},
+        {"NoSpace", "PersistentVolumeClaim shop/db cannot fail over"},
+        {"NoEligibleNode", "PersistentVolumeClaim shop/db cannot fail over"},
+    };
+    for (size_t i = 0; i < sizeof titles / sizeof *titles; i++) {
+        json_auto_t *problems = json_object();
+        assert_false(judge(problems, "persistentvolumeclaims", jq(claim, titles[i][0]), 0));
+        assert_string_equal(
+            json_str_or_empty(problems, "VolumeNotKept/PersistentVolumeClaim/shop/db", "title"),
+            titles[i][1]);
+    }
+}
+
 /* Applies what the node's monitor would write, and returns the number of conditions written. */
 static size_t publish_deadlines(json_t *node)
 {
@@ -354,6 +374,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_backups_and_updates),
     cmocka_unit_test(test_a_failed_order_of_a_certificate),
     cmocka_unit_test(test_a_volume_that_is_not_kept),
+    cmocka_unit_test(test_a_volume_with_a_replica_is_not_called_unreplicated),
     cmocka_unit_test(test_a_late_task_is_a_condition_a_problem_and_a_metric),
     cmocka_unit_test(test_certificates),
     cmocka_unit_test(test_one_node_tells),
