@@ -178,8 +178,10 @@ target_link_libraries(clustersim PRIVATE katena_consensus m ${CMAKE_DL_LIBS})
 set_target_properties(clustersim PROPERTIES ENABLE_EXPORTS ON) # for the cores of earlier releases
 add_test(NAME clustersim COMMAND clustersim --seeds 40)
 add_test(NAME clustersim_changing_sides COMMAND clustersim --far --seed 10 --seeds 1)
+add_test(NAME clustersim_relayed_rejection COMMAND clustersim --seed 379 --seeds 1)
 add_test(NAME clustersim_random COMMAND clustersim --seeds 0 --random 8)
-set_tests_properties(clustersim clustersim_changing_sides clustersim_random PROPERTIES LABELS sim TIMEOUT 600)
+set_tests_properties(clustersim clustersim_changing_sides clustersim_relayed_rejection clustersim_random
+  PROPERTIES LABELS sim TIMEOUT 600)
 set(long_timeout 3600) # they get the processors that the other long suites leave
 foreach(first 41 281 521 761) # a thousand together, side by side
   add_test(NAME clustersim_from_${first} COMMAND clustersim --seed ${first} --seeds 240)

@@ -29,22 +29,37 @@ void passed_recall(struct consensus *c)
     c->passed_count = c->passed_next = 0;
 }
 
-static void passed_note(struct consensus *c, uint32_t origin, const uint8_t tx_id[TX_ID_SIZE])
+static void passed_note(struct consensus *c, uint32_t origin, uint32_t to, const uint8_t tx_id[TX_ID_SIZE])
 {
     struct passed *passed = &c->passed[c->passed_next];
     passed->origin = origin;
+    passed->to = to;
     memcpy(passed->tx_id, tx_id, TX_ID_SIZE);
     c->passed_next = (c->passed_next + 1) % PASSED_MAX;
     if (c->passed_count < PASSED_MAX)
         c->passed_count++;
 }
 
-static bool passed_has(const struct consensus *c, const uint8_t tx_id[TX_ID_SIZE])
+/* The newest entry of a transaction; NULL: there is none. */
+static struct passed *passed_find(struct consensus *c, const uint8_t tx_id[TX_ID_SIZE])
 {
-    for (size_t i = 0; i < c->passed_count; i++)
-        if (!memcmp(c->passed[i].tx_id, tx_id, TX_ID_SIZE))
-            return true;
-    return false;
+    for (size_t age = 1; age <= c->passed_count; age++) {
+        struct passed *passed = &c->passed[(c->passed_next + PASSED_MAX - age) % PASSED_MAX];
+        if (!memcmp(passed->tx_id, tx_id, TX_ID_SIZE))
+            return passed;
+    }
+    return NULL;
+}
+
+/* The origin accepts a rejection only from the node to which it has sent the transaction. If its clock is a
+ * slot off, that is never the producer. */
+static void passed_return(struct consensus *c, uint32_t from, const struct message *reject)
+{
+    struct passed *passed = passed_find(c, reject->tx_id);
+    if (!passed || passed->to != from)
+        return;
+    passed->to = NO_NODE;
+    out_send(c, passed->origin, reject);
 }
 
 /* ---- handing over ---- */
@@ -164,11 +179,11 @@ void reject_send(struct consensus *c, uint32_t to, const uint8_t tx_id[TX_ID_SIZ
 
 /* A message with several signers comes from a merge, whose batch has to stay in one block. If its last
  * transaction was here before, it is going round in a circle. */
-static bool is_new_batch(const struct consensus *c, const struct message *message)
+static bool is_new_batch(struct consensus *c, const struct message *message)
 {
     for (size_t i = 1; i < message->tx_count; i++)
         if (memcmp(message->txs[i]->node_key, message->txs[0]->node_key, TX_KEY_SIZE) != 0)
-            return !passed_has(c, message->txs[message->tx_count - 1]->id);
+            return !passed_find(c, message->txs[message->tx_count - 1]->id);
     return false;
 }
 
@@ -196,8 +211,9 @@ static bool receive_tx(struct consensus *c, uint32_t from, struct tx **taken, bo
     /* Clocks differ, and so do views of who produces; but nothing goes round in circles. If this node is
      * about to, the sender was early, and is asked again. */
     if (c->producer != c->self) {
-        passed_note(c, from, tx->id);
-        return (from_origin || in_batch) && is_forwarded(c) && c->producer != from;
+        bool passes = (from_origin || in_batch) && is_forwarded(c) && c->producer != from;
+        passed_note(c, from, passes ? c->producer : NO_NODE, tx->id);
+        return passes;
     }
     struct pending_item item = {.tx = tx, .from = from + 1, .since_us = c->now_us};
     if (pending_add_item(c->pending, &item, NULL) == 0)
@@ -304,6 +320,8 @@ static bool is_outdated(const struct consensus *c, const struct tx *tx, const st
 void receive_reject(struct consensus *c, uint32_t from, struct message *message)
 {
     struct pending_item *item = pending_find(c->pending, message->tx_id);
+    if (!item)
+        passed_return(c, from, message);
     if (!item || item->sent_to != from + 1)
         return;
     /* A producer that lags refuses what holds, and what the one before it may be including. */

@@ -203,6 +203,7 @@ struct alias {
 #define PASSED_MAX MESSAGE_HASHES_MAX
 struct passed {
     uint32_t origin;
+    uint32_t to; /* the node whose rejection is returned to the origin; NO_NODE: none */
     uint8_t tx_id[TX_ID_SIZE];
 };
 
