@@ -179,6 +179,8 @@ int partition_check_write(struct api_call *call, const struct call_write *write)
 /* Without Retry-After: a client that repeated the write by itself would report that as refused. */
 int partition_unconfirmed(struct api_call *call)
 {
+    json_decref(call->warnings); /* they describe a write that was made */
+    call->warnings = NULL;
     if (ledger_readiness(call->server->ledger) == LEDGER_REMOVED)
         return err_set(&call->err, ERR_UNAVAILABLE,
                        "%s was removed from the cluster before this write was confirmed. It may or may not "

@@ -466,8 +466,9 @@ static void test_an_unconfirmed_write_says_that_it_may_take_effect(void **state)
     struct api_fixture f;
     api_fixture_open(&f);
     no_quorum_confirms = true;
-    json_auto_t *status =
-        api_ok(&f, 503, API_CREATE, "configmaps", "default", "", "{\"metadata\":{\"name\":\"a\"}}");
+    json_auto_t *status = api_ok(&f, 503, API_CREATE, "configmaps", "default", "",
+                                 "{\"metadata\":{\"name\":\"a\"},\"unknown\":1}");
+    assert_null(f.warnings); /* a warning would suggest that the write was made */
     assert_non_null(strstr(json_str_or_empty(status, "message"), "It may or may not take effect"));
     assert_non_null(strstr(json_str_or_empty(status, "message"), "run: katena node list"));
     api_fixture_close(&f);
