@@ -164,7 +164,7 @@ static void test_copies_follow_the_data_through_conversions_and_the_trash(void *
     patch(&volumes, "pv-namesake", jq("{'spec':{'claimRef':{'name':'db','uid':null}}}"));
     lose_disk();
     start_backup();
-    refused(back_up(), "no copy of 4 volumes");
+    refused(back_up(), "no current copy of 4 volumes");
     stop_backup();
 
     assert_int_equal(count_copies("converted"), 2);

@@ -384,7 +384,7 @@ static void test_volumes_without_a_copy_fail_the_backup(void **state)
     add_volume("db", "node", "first");
     remove_files("volumes/pv-absent*");
     start_backup();
-    refused(backup_now(n.api.dir, NULL, NULL, gaps, &error), "no copy of 3 volumes");
+    refused(backup_now(n.api.dir, NULL, NULL, gaps, &error), "no current copy of 3 volumes");
     assert_int_equal(json_array_size(gaps), 3);
     assert_gap("elsewhere", "NodeWithoutBackup");
     assert_gap("lost", "NoNode");

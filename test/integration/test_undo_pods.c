@@ -587,6 +587,54 @@ static void test_the_release_of_a_helm_chart_comes_back_with_it(void **state)
     assert_steps("create own; create app; ");
 }
 
+static void test_what_the_upgrade_of_a_helm_chart_has_deleted_comes_back(void **state)
+{
+    static const struct client_resource charts = {"helm.cattle.io", "v1", "helmcharts"},
+                                        overrides = {"helm.cattle.io", "v1", "helmchartconfigs"};
+    static const char *const names[][2] = {{"first", "app"}, {"second", "app"}, {"foreign", "other"}};
+    (void)state;
+    user_creates(&charts, jq("{'metadata':{'name':'app'},'spec':{'chart':'oci://charts.example/app'}}"));
+    for (size_t i = 0; i < 3; i++)
+        user_creates(&secrets, jq("{'metadata':{'name':'%s','annotations':{'meta.helm.sh/release-name':'%s',"
+                                  "'meta.helm.sh/release-namespace':'%s'}}}",
+                                  names[i][0], names[i][1], ns));
+    struct change edit = user_patches(&charts, "app", jq("{'spec':{'valuesContent':'a: 1'}}"));
+    become_admin(HELM_USER);
+    user_deletes(&secrets, "first");
+    user_deletes(&secrets, "foreign");
+    become_admin("admin");
+    struct change override =
+        user_creates(&overrides, jq("{'metadata':{'name':'app'},'spec':{'valuesContent':'b: 1'}}"));
+    become_admin(HELM_USER);
+    user_deletes(&secrets, "second");
+    become_admin("admin");
+    undo(by_id(override));
+    assert_steps("create second; delete app; ");
+    undo(by_id(edit));
+    assert_steps("create first; revert app; ");
+}
+
+static void test_objects_that_a_new_owner_has_adopted_stay(void **state)
+{
+    (void)state;
+    for (int adopts = 0; adopts <= 1; adopts++) {
+        undo_begin(state);
+        if (adopts)
+            user_creates(&claims, jq(CLAIM, "data"));
+        struct change change = user_creates(&replica_sets, workload("owner", 0));
+        if (adopts)
+            patch(&claims, NULL, ns, "data", owned_by(&replica_sets, "owner", named("data")));
+        else
+            create(&claims, ns, owned_by(&replica_sets, "owner", jq(CLAIM, "data")));
+        undo(by_id(change));
+        assert_steps("delete owner; ");
+        assert_non_null(strstr(item_text("steps", "owner", "message"), adopts ? "stay" : "with the claims"));
+        /* No garbage collector runs here, so an owner whose dependents are to be released remains. */
+        json_auto_t *owner = get(&replica_sets, ns, "owner");
+        assert_int_equal(kube_has_finalizer(owner, "orphan"), adopts);
+    }
+}
+
 static void test_what_a_controller_creates_again_takes_no_permission(void **state)
 {
     (void)state;
@@ -633,6 +681,8 @@ static const struct CMUnitTest tests[] = {
     UNDO_TEST(test_bare_pods_that_a_taint_has_evicted_come_back),
     UNDO_TEST(test_the_claims_of_a_scaled_down_stateful_set_come_back),
     UNDO_TEST(test_the_release_of_a_helm_chart_comes_back_with_it),
+    UNDO_TEST(test_what_the_upgrade_of_a_helm_chart_has_deleted_comes_back),
+    UNDO_TEST(test_objects_that_a_new_owner_has_adopted_stay),
     UNDO_TEST(test_what_a_controller_creates_again_takes_no_permission),
     UNDO_TEST(test_the_plan_waits_for_dependents_that_are_yet_to_be_deleted),
 };

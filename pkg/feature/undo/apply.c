@@ -49,8 +49,8 @@ static json_t *prepare_decision(struct undo *undo, struct step *step, enum api_v
     (void)undo;
     if (step->decision.action == STEP_DELETE) {
         *verb = API_DELETE;
-        return json_pack("{ss s{ss}}", "propagationPolicy", "Background", "preconditions", "uid",
-                         kube_uid(step->facts.live));
+        return json_pack("{ss s{ss}}", "propagationPolicy", step->orphans ? "Orphan" : "Background",
+                         "preconditions", "uid", kube_uid(step->facts.live));
     }
     *verb = step->facts.live ? API_UPDATE : API_CREATE;
     return json_incref(step->decision.object);

@@ -4,6 +4,8 @@
  */
 #include "undo/undo_internal.h"
 
+#include "helm/helm.h"
+
 struct effect {
     const char *cause; /* the resource that was changed */
     const char *field; /* of its spec; NULL: any */
@@ -101,6 +103,54 @@ static int select_effects(struct undo *undo, const struct effect *effect, struct
     return rc;
 }
 
+/* ---- HelmCharts ---- */
+
+static bool is_chart(const struct write *write)
+{
+    return !strcmp(write->resource, "helmcharts.helm.cattle.io");
+}
+
+static bool configures_release(const struct write *write)
+{
+    return (is_chart(write) || !strcmp(write->resource, "helmchartconfigs.helm.cattle.io")) &&
+           strcmp(write->user, HELM_USER) != 0;
+}
+
+static bool is_pruning(const struct write *write)
+{
+    return write->deletes && !strcmp(write->user, HELM_USER) &&
+           (!strcmp(write->resource, "persistentvolumeclaims") || !strcmp(write->resource, "secrets"));
+}
+
+static bool is_of_release(const json_t *object, const json_t *chart)
+{
+    return !strcmp(kube_annotation(object, "meta.helm.sh/release-name") ?: "", kube_name(chart)) &&
+           !strcmp(kube_annotation(object, "meta.helm.sh/release-namespace") ?: "",
+                   json_str(chart, "spec", "targetNamespace") ?: kube_namespace(chart));
+}
+
+/* The upgrade that follows the undo restores the release, but would create the claims and Secrets empty or
+ * with new passwords. */
+static int select_pruned(struct undo *undo, struct write *cause, struct err *err)
+{
+    const struct resource_key key = {"helm.cattle.io", "helmcharts", cause->key.namespace, cause->key.name};
+    json_auto_t *chart = undo_read_live(undo->caller->server, &key);
+    if (!chart || (is_chart(cause) && (cause->creates || cause->deletes)))
+        return 0;
+    for (struct write *write = cause + 1; write < undo->log.writes + undo->log.count; write++) {
+        json_auto_t *object = NULL;
+        if (configures_release(write) && !strcmp(write->key.namespace, key.namespace) &&
+            !strcmp(write->key.name, key.name))
+            break;
+        if (write->selected || !is_pruning(write))
+            continue;
+        if (write_log_before(&undo->log, write, &object, err))
+            return err->code;
+        write->selected = write->is_effect = is_of_release(object, chart);
+    }
+    return 0;
+}
+
 int undo_select_effects(struct undo *undo, struct err *err)
 {
     struct write *write;
@@ -110,6 +160,8 @@ int undo_select_effects(struct undo *undo, struct err *err)
         for (size_t i = 0; !rc && write->selected && i < sizeof(effects) / sizeof(*effects); i++)
             if (!write->deletes && !strcmp(write->resource, effects[i].cause))
                 rc = select_effects(undo, &effects[i], write, err);
+        if (!rc && write->selected && configures_release(write))
+            rc = select_pruned(undo, write, err);
     }
     return rc;
 }

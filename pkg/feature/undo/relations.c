@@ -37,13 +37,58 @@ static void require_containers(struct undo *undo, struct step *step)
                 "a namespace was created again since, and its present users will get these objects";
 }
 
+/* The caller's; NULL if they cannot be listed. */
+static json_t *list_owned(const struct undo *undo, const json_t *owner, const char *group,
+                          const char *resource)
+{
+    json_t *items = NULL;
+    struct err err;
+    kube_list_owned(undo->system, &(struct client_resource){group, "v1", resource},
+                    *kube_namespace(owner) ? kube_namespace(owner) : NULL, kube_uid(owner), &items, &err);
+    return items;
+}
+
 static bool owns_any(const struct undo *undo, const json_t *owner, const char *resource)
 {
-    json_auto_t *items = NULL;
-    struct err err;
-    kube_list_owned(undo->system, &(struct client_resource){"", "v1", resource},
-                    *kube_namespace(owner) ? kube_namespace(owner) : NULL, kube_uid(owner), &items, &err);
+    json_auto_t *items = list_owned(undo, owner, "", resource);
     return json_array_size(items);
+}
+
+static bool was_created_after(const struct undo *undo, const struct resource_key *key,
+                              const struct write *since)
+{
+    for (const struct write *write = write_log_newest(&undo->log, key); write && write > since;
+         write = write->older)
+        if (write->creates)
+            return true;
+    return false;
+}
+
+/* Whether it owns something that existed before it, as after `kubectl delete --cascade=orphan`. */
+static bool has_adopted(const struct undo *undo, const struct step *owner)
+{
+    static const char *const resources[][2] = {
+        {"", "pods"}, {"", "persistentvolumeclaims"}, {"apps", "replicasets"}, {"batch", "jobs"}};
+    for (size_t r = 0; r < sizeof(resources) / sizeof(*resources); r++) {
+        json_auto_t *items = list_owned(undo, owner->facts.live, resources[r][0], resources[r][1]);
+        for (size_t i = 0; i < json_array_size(items); i++) {
+            const json_t *item = json_array_get(items, i);
+            const struct resource_key key = {resources[r][0], resources[r][1], kube_namespace(item),
+                                             kube_name(item)};
+            if (!was_created_after(undo, &key, owner->write) && !has_action(undo, &key, STEP_DELETE))
+                return true;
+        }
+    }
+    return false;
+}
+
+static void delete_owner(const struct undo *undo, struct step *step)
+{
+    step->orphans = has_adopted(undo, step);
+    if (step->orphans)
+        step->decision.reason = "the objects that it owns stay, because it has adopted some that are older";
+    else if (owns_any(undo, step->facts.live, "persistentvolumeclaims"))
+        step->decision.reason = "with the claims that it owns";
 }
 
 /* Dependents that the garbage collector has yet to delete would be missing from the plan. */
@@ -172,9 +217,8 @@ void undo_relate_steps(struct undo *undo)
     {
         if (step->decision.action == STEP_DELETE && unit_is_container(step->write))
             delete_container(undo, step);
-        else if (step->decision.action == STEP_DELETE &&
-                 owns_any(undo, step->facts.live, "persistentvolumeclaims"))
-            step->decision.reason = "with the claims that it owns";
+        else if (step->decision.action == STEP_DELETE)
+            delete_owner(undo, step);
         else if (step->decision.action == STEP_CREATE && step->write->actor != HISTORY_CONTROLLER)
             await_dependents(undo, step);
     }

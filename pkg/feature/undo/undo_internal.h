@@ -47,6 +47,7 @@ struct step {
     int rank;
     bool hidden;  /* it is left to its controller, because the caller has no permission for it */
     bool implied; /* another step deletes its namespace or definition */
+    bool orphans; /* its deletion leaves the objects that it owns */
     enum volume_state volume_state;
     json_t *volume;     /* the claim's PersistentVolume, as it was last seen */
     char *volume_error; /* why the trash does not offer its data */

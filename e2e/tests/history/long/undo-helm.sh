@@ -5,7 +5,7 @@
 . "$ROOT/e2e/lib/undo.sh"
 mkdir -p chart/templates bin
 printf 'apiVersion: v2\nname: notes\nversion: 0.1.0\n' >chart/Chart.yaml
-printf 'color: red\nsize: small\nhook: false\n' >chart/values.yaml
+printf 'color: red\nsize: small\nhook: false\nclaim: notes\n' >chart/values.yaml
 cat >chart/templates/all.yaml <<'YAML'
 apiVersion: v1
 kind: ConfigMap
@@ -14,7 +14,7 @@ data: {color: {{ .Values.color }}, size: {{ .Values.size }} }
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
-metadata: {name: notes}
+metadata: {name: {{ .Values.claim }} }
 spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 16Mi}}}
 ---
 apiVersion: apps/v1
@@ -28,7 +28,7 @@ spec:
       terminationGracePeriodSeconds: 1
       containers: [{name: c, image: "katena.local/busybox:1", command: [sleep, 1d], env: [{name: COLOR, value: {{ .Values.color }} }],
         volumeMounts: [{name: data, mountPath: /data}]}]
-      volumes: [{name: data, persistentVolumeClaim: {claimName: notes}}]
+      volumes: [{name: data, persistentVolumeClaim: {claimName: {{ .Values.claim }} }}]
 {{- if .Values.hook }}
 ---
 apiVersion: batch/v1
@@ -86,5 +86,11 @@ wait_equal 120 "blue kept" state
 k delete helmchart notes
 undo
 k wait --for=condition=Ready helmchart/notes --timeout=120s
+wait_equal 120 "blue kept" state
+
+echo "so does the claim that other values have renamed"
+k patch helmchart notes --type merge -p '{"spec": {"set": {"claim": "other"}}}'
+k wait --for=delete pvc/notes --timeout=120s
+undo
 wait_equal 120 "blue kept" state
 k delete helmchart notes
