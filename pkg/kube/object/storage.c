@@ -116,6 +116,12 @@ bool storage_cannot_fail_over(const json_t *condition)
     return !strcmp(reason, "NoSpace") || !strcmp(reason, "NoEligibleNode");
 }
 
+bool storage_names_own_volume(const json_t *claim)
+{
+    const json_t *annotations = json_at(claim, "metadata", "annotations");
+    return json_at(annotations, STORAGE_BOUND) && !json_at(annotations, STORAGE_CHOSEN);
+}
+
 bool storage_is_kept(const json_t *volume)
 {
     return !strcmp(json_str_or_empty(volume, "metadata", "annotations", STORAGE_MADE_BY), STORAGE_KEPT);

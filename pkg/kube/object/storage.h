@@ -87,6 +87,8 @@ bool storage_names_class(const json_t *claim);
 
 /* Whether a provisioner, which may be NULL, is one of the three that nodes have. */
 bool storage_is_built_in(const char *provisioner);
+/* Whether a claim is bound to a volume that its creator has named, as a restore does. */
+bool storage_names_own_volume(const json_t *claim);
 bool storage_is_kept(const json_t *volume);
 bool storage_is_mirrored(const json_t *volume);
 /* Whether a claim's condition Kept, which may be NULL, says that the volume has a replica, but that no node

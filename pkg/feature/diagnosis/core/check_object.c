@@ -78,6 +78,18 @@ static bool check_finalizers(struct finding *f, const json_t *object)
                          finalizer);
 }
 
+/* A pod is deleted only when its node has confirmed that it has stopped. */
+static bool check_terminating_namespace(struct finding *f, const json_t *object)
+{
+    int64_t deleted_us = json_time(object, "metadata", "deletionTimestamp");
+    if (!json_is("Namespace", object, "kind") || !deleted_us || graph_age(f->g, deleted_us) < MINUTE_US)
+        return false;
+    json_each (pod, graph_list(f->g, "Pod", kube_name(object)))
+        if (check_node_down(f, graph_node_of(f->g, pod)))
+            return finding_effect(f, pod, "is on that node, and keeps its namespace from being deleted");
+    return false;
+}
+
 bool check_health_problem(struct finding *f, const json_t *object, json_t *problems)
 {
     const json_t *problem;
@@ -117,7 +129,7 @@ static bool check_health(struct finding *f, const json_t *object)
 
 bool check_any_object(struct finding *f, const json_t *object)
 {
-    if (!check_finalizers(f, object) && !check_health(f, object))
+    if (!check_terminating_namespace(f, object) && !check_finalizers(f, object) && !check_health(f, object))
         return false;
     if (problem_reason_named(f->reason) == PROBLEM_LOAD_BALANCER_PENDING &&
         blame_fields(f, object, "spec/type spec/ports/*/port spec/loadBalancerIP", BLAME_ANY_TIME))

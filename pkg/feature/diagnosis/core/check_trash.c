@@ -2,6 +2,7 @@
 #include "diagnosis/core/checks.h"
 
 #include "helpers/revive.h"
+#include "object/storage.h"
 #include "object/storage_rebind.h"
 #include "object/storage_trash.h"
 
@@ -10,9 +11,9 @@ static bool has_chosen_data(const struct graph *g, const json_t *claim)
 {
     const json_t *volume =
         graph_get(g, "PersistentVolume", "", json_str_or_empty(claim, "spec", "volumeName"));
-    return kube_annotation(volume, TRASH_RESTORED_FROM) || kube_annotation(volume, REBIND_CONVERTED_FROM) ||
-           kube_annotation(claim, REBIND_FORMER_VOLUME) || json_at(claim, "spec", "dataSource") ||
-           json_at(claim, "spec", "dataSourceRef");
+    return storage_names_own_volume(claim) || kube_annotation(volume, TRASH_RESTORED_FROM) ||
+           kube_annotation(volume, REBIND_CONVERTED_FROM) || kube_annotation(claim, REBIND_FORMER_VOLUME) ||
+           json_at(claim, "spec", "dataSource") || json_at(claim, "spec", "dataSourceRef");
 }
 
 /* The entry that expires first, of *count. NULL: there is none, or the claim is just getting one back. */

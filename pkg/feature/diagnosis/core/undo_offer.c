@@ -52,6 +52,8 @@ void undo_offer_add(json_t *description, const struct finding *f)
 {
     if (blame_time(f->change) - f->g->facts->changes_since_us < RUN_US)
         return; /* what the run has created before is not known */
+    if (!json_at(f->change, "after") && json_is("Node", f->change, "before", "kind"))
+        return; /* an undo creates no Node */
     json_auto_t *creations = created_with(f->g, f->change);
     if (!json_at(f->change, "before") && (json_array_size(creations) > 1 || !broke_something_older(f)))
         return;

@@ -23,7 +23,8 @@ static json_t *result;
 
 static const char *namespace_of(const char *kind)
 {
-    return !strcmp(kind, "Node") || !strcmp(kind, "PersistentVolume") ? "" : "shop";
+    return !strcmp(kind, "Node") || !strcmp(kind, "PersistentVolume") || !strcmp(kind, "Namespace") ? ""
+                                                                                                    : "shop";
 }
 
 /* A kind is built in unless a test has defined it before. */

@@ -853,6 +853,9 @@ static void test_a_new_claim_whose_data_is_in_the_trash(void **state)
 {
     (void)state;
     json_t *entry = recreate_claim();
+    put("PersistentVolumeClaim", "data",
+        "{'metadata':{'annotations':{'pv.kubernetes.io/bind-completed':'yes',"
+        "'pv.kubernetes.io/bound-by-controller':'yes'}}}");
     expect("DataInTrash PersistentVolumeClaim");
     assert_string_equal(first("symptom", "message"), "Deployment shop/web probably runs on an empty volume");
     expect_part(first("cause", "message"), "node barn until 2026-01-02T11:00:05Z");
@@ -875,6 +878,8 @@ static void test_a_claim_that_has_its_data_or_needs_none(void **state)
         {"PersistentVolumeClaim", "data", "{'metadata':{'annotations':{'katena.io/former-volume':'old'}}}"},
         {"PersistentVolumeClaim", "data", "{'spec':{'dataSource':{'kind':'ClaimSnapshot','name':'night'}}}"},
         {"PersistentVolumeClaim", "data", "{'spec':{'volumeName':'old'}}"},
+        {"PersistentVolumeClaim", "data",
+         "{'metadata':{'annotations':{'pv.kubernetes.io/bind-completed':'yes'}}}"},
         {"PersistentVolume", "new", "{'metadata':{'annotations':{'katena.io/restored-from-trash':'uid'}}}"},
         {"PersistentVolume", "new", "{'metadata':{'annotations':{'katena.io/converted-from':'old'}}}"},
     };

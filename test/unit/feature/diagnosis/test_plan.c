@@ -237,6 +237,26 @@ static void test_a_node_explains_its_pods(void **state)
     expect("NodeDown Node");
 }
 
+static void test_a_node_holds_up_the_deletion_of_a_namespace(void **state)
+{
+    (void)state;
+    put("Node", "barn", "{'status':{" READY("Unknown", "11:50:00") "}}");
+    put("Namespace", "shop", "{'metadata':{'deletionTimestamp':" AT("11:55:00") "}}");
+    expect("NodeDown Node");
+    const json_t *affected = json_at(json_array_get(json_at(result, "findings"), 0), "affected");
+    assert_string_equal(json_str_or_empty(json_array_get(affected, 0), "message"),
+                        "Pod shop/web is on that node, and keeps its namespace from being deleted");
+}
+
+static void test_the_deletion_of_a_node_is_not_undone(void **state)
+{
+    (void)state;
+    put("Deployment", "web", "{'spec':{'template':{'spec':{'nodeName':'barn'}}}}");
+    change("jane", US("11:58:00"), "Node", "barn", NULL);
+    expect("MissingObject Node jane");
+    assert_string_equal(first("change", "undo"), "");
+}
+
 static void test_a_reboot_is_no_crash(void **state)
 {
     (void)state;
@@ -373,6 +393,8 @@ static const struct CMUnitTest tests[] = {
     TEST(test_of_all_keys_the_most_relevant_is_blamed),
     TEST(test_a_certificate_that_ran_out_is_nobodys_change),
     TEST(test_a_node_explains_its_pods),
+    TEST(test_a_node_holds_up_the_deletion_of_a_namespace),
+    TEST(test_the_deletion_of_a_node_is_not_undone),
     TEST(test_a_reboot_is_no_crash),
     TEST(test_a_lost_container_has_not_crashed),
     TEST(test_a_busy_pod_is_noisy_only_beyond_its_baseline_on_a_full_node),
