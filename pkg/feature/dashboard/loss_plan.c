@@ -81,7 +81,10 @@ json_t *claim_loss(const json_t *claim, const json_t *volume, const json_t *node
     if (copy)
         return loss_with_copy(claim, state, copy);
     const char *late = backup_lateness(volume, nodes);
-    if (!*late || !backup_includes_volume(volume) || kube_condition(claim, BACKUP_CLAIM_CONDITION))
+    const json_t *gap = kube_condition(claim, BACKUP_CLAIM_CONDITION);
+    if (!strcmp(json_str_or_empty(gap, "reason"), BACKUP_GAP_NO_NODE))
+        return loss("Unknown", "all that the backup lacks: its node has left the cluster");
+    if (!*late || !backup_includes_volume(volume) || gap)
         return loss("Everything", "everything: it has no replica and no backup");
     return loss("SinceBackup", !strcmp(late, "False") ? "changes since the last backup"
                                                       : "changes since the last backup, which is overdue");

@@ -34,6 +34,18 @@ static char *resource_of(const struct resource_key *key)
     return mem_printf("%s%s%s", key->resource, *key->group ? "." : "", key->group);
 }
 
+static void warn_of_predecessor(const struct selection *s, json_t *answer)
+{
+    char time[TIMEFMT_MAX];
+    if (!s->predecessor_us)
+        return;
+    timefmt_micro(time, s->predecessor_us);
+    json_object_set_new(answer, "warning",
+                        json_sprintf("this claim has replaced an earlier one of that name, and may be empty. "
+                                     "For the data of the earlier one, add --at %s",
+                                     time));
+}
+
 /* The members that "list" and "objects" share. Asking for the answer's time selects the same again. */
 static int describe(const struct selection *s, json_t *answer, struct err *err)
 {
@@ -47,6 +59,7 @@ static int describe(const struct selection *s, json_t *answer, struct err *err)
         latest_us = MAX(latest_us, kube_time(json_str(volume, "time")));
         json_array_append_new(volumes, volume);
     }
+    warn_of_predecessor(s, answer);
     int rc = repository_numbers(s->catalog->vault, RUN_HEADS, &runs, err);
     json_object_update_new(answer,
                            json_pack("{so so sb so*}", "node", catalog_text(s->catalog->vault->node), "time",

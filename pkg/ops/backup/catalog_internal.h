@@ -13,9 +13,10 @@ struct selection {
     struct moment moment;
     struct state_object *all; /* of the moment */
     size_t count;
-    struct buf keys; /* that decrypt them, one after the other */
-    int64_t at_us;   /* INT64_MAX: the latest state */
-    bool deleted;    /* the time was chosen because the root no longer exists */
+    struct buf keys;        /* that decrypt them, one after the other */
+    int64_t at_us;          /* INT64_MAX: the latest state */
+    bool deleted;           /* the time was chosen because the root no longer exists */
+    int64_t predecessor_us; /* the root is a claim that began empty, in the place of one of that time; or 0 */
 
     struct resource_key root; /* the selected object or namespace; without a name, the whole cluster */
     char *group, *resource;   /* of the root */

@@ -12,9 +12,13 @@
 #include "object/custom/crd.h"
 #include "object/custom/crd_status.h"
 #include "object/registry.h"
+#include "object/storage.h"
+
+#include <sys/param.h>
 
 #define PREDECESSORS_MAX 4
 #define REPLACED_US INT64_C(600000000) /* at most between a deletion and the successor */
+#define CREATED_PRECISION_US INT64_C(1000000)
 
 /* ---- objects ---- */
 
@@ -120,7 +124,7 @@ static int find_kind(struct selection *s, const char *typed, struct err *err)
 static int rewind_to(struct selection *s, const struct resource_key *key, int64_t until_us, struct err *err)
 {
     int64_t last_us = 0;
-    int rc = run_last_alive(s->catalog->vault, key, NULL, until_us, &last_us, err);
+    int rc = run_last_alive(s->catalog->vault, key, NULL, 0, until_us, &last_us, err);
     if (rc || !last_us)
         return rc;
     s->deleted = true;
@@ -137,7 +141,7 @@ static int rewind_to_volume(struct selection *s, const json_t *claim, struct err
     int64_t last_us = 0;
     if (!*key.name || moment_find(&s->moment, &key, &volume))
         return 0;
-    int rc = run_last_alive(s->catalog->vault, &key, NULL, s->at_us, &last_us, err);
+    int rc = run_last_alive(s->catalog->vault, &key, NULL, 0, s->at_us, &last_us, err);
     return rc || !last_us ? rc : rewind_to(s, &s->root, last_us, err);
 }
 
@@ -154,17 +158,31 @@ static bool has_copy(const struct selection *s)
     return json_at(volume, "copy");
 }
 
+/* The last time of the claim that the selected one has replaced; 0: there is none. */
+static int find_predecessor(const struct selection *s, const json_t *claim, int64_t *last_us, struct err *err)
+{
+    int64_t created_us = kube_created(claim), until_us = MIN(s->at_us, created_us + CREATED_PRECISION_US);
+    *last_us = 0;
+    return claim ? run_last_alive(s->catalog->vault, &s->root, kube_uid(claim), created_us - REPLACED_US,
+                                  until_us, last_us, err)
+                 : 0;
+}
+
 /* A StatefulSet replaces a deleted claim with an empty one at once. Until the backup has a copy of that,
- * whoever names the claim means the one before. */
+ * whoever names the claim means the one before. After that, either may be meant. */
 static int rewind_to_predecessor(struct selection *s, struct err *err)
 {
-    for (int i = 0; i < PREDECESSORS_MAX && !has_copy(s); i++) {
+    for (int i = 0; i < PREDECESSORS_MAX; i++) {
         json_auto_t *claim = selection_get(s, &s->root, NULL);
-        int64_t created_us = kube_created(claim), last_us = 0;
-        if (claim && run_last_alive(s->catalog->vault, &s->root, kube_uid(claim), s->at_us, &last_us, err))
+        int64_t last_us;
+        if (find_predecessor(s, claim, &last_us, err))
             return err->code;
-        if (!last_us || created_us - last_us > REPLACED_US)
+        if (!last_us)
             break;
+        if (has_copy(s)) {
+            s->predecessor_us = storage_names_own_volume(claim) ? 0 : last_us;
+            break;
+        }
         s->deleted = true;
         s->at_us = last_us;
         if (load(s, err))

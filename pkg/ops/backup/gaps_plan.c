@@ -72,7 +72,9 @@ json_t *backup_gap(const struct gap_view *v, const json_t *volume, bool *unknown
     if (own)
         return own_gap(v, volume);
     if (!owner)
-        return gap_of(volume, "NoNode", json_string("it is on no node of the cluster"));
+        return gap_of(volume, BACKUP_GAP_NO_NODE,
+                      json_string("it is on no node of the cluster, so it gets no new copies. `katena backup "
+                                  "list pvc/NAME` shows earlier ones"));
     if (node_is_agent(owner))
         return gap_of(volume, "OnAgent",
                       json_sprintf("it is on the agent %s and on other nodes, so its copy would be ambiguous",
@@ -96,9 +98,10 @@ int backup_gaps_error(const json_t *gaps, struct err *err)
     const json_t *first = json_array_get(gaps, 0);
     if (!count)
         return 0;
-    return err_set(err, ERR_NOT_FOUND,
-                   "the backup has no copy of %zu volume%s %s/%s. If a volume needs none, annotate its "
-                   "PersistentVolume with " BACKUP_ANNOTATION "=false",
-                   count, count == 1 ? ", that of" : "s, such as that of",
-                   json_str_or_empty(first, "namespace"), json_str_or_empty(first, "claim"));
+    return err_set(
+        err, ERR_NOT_FOUND,
+        "the backup has no current copy of %zu volume%s %s/%s. If a volume needs none, annotate its "
+        "PersistentVolume with " BACKUP_ANNOTATION "=false",
+        count, count == 1 ? ", that of" : "s, such as that of", json_str_or_empty(first, "namespace"),
+        json_str_or_empty(first, "claim"));
 }

@@ -179,7 +179,7 @@ static int follow_part(struct lifetime *life, int64_t run, const struct buf *par
 }
 
 int run_last_alive(struct repository *vault, const struct resource_key *key, const char *except,
-                   int64_t until_us, int64_t *time_us, struct err *err)
+                   int64_t since_us, int64_t until_us, int64_t *time_us, struct err *err)
 {
     numbers_auto struct numbers runs = {0};
     buf_auto struct buf part = BUF_INIT;
@@ -195,8 +195,10 @@ int run_last_alive(struct repository *vault, const struct resource_key *key, con
                      ?: follow_part(&life, runs.at[r], &part, err);
         if (life.alive && r + 1 < runs.count) /* it was deleted while the backup was interrupted */
             life.last_us = MIN(until_us, runs.at[r + 1] - 1);
+        if (runs.at[r] < since_us)
+            break;
     }
-    *time_us = life.last_us;
+    *time_us = life.last_us >= since_us ? life.last_us : 0;
     return rc;
 }
 

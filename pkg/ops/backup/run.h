@@ -45,11 +45,11 @@ int moment_load(struct moment *out, struct repository *vault, int64_t at_us, str
 /* The head of the run that covers a time, the caller's. ERR_NOT_FOUND: there is none. */
 int run_head_at(struct repository *vault, int64_t at_us, json_t **head, struct err *err);
 
-/* The last time, up to until_us, at which an object existed and was not being deleted; 0: never. It reads the
- * runs from then back to the one that has the object. One with the UID `except`, which may be NULL, does not
- * count. */
+/* The last time, from since_us to until_us, at which an object existed and was not being deleted; 0: never.
+ * It reads the runs from then back to the one that has the object. One with the UID `except`, which may be
+ * NULL, does not count. */
 int run_last_alive(struct repository *vault, const struct resource_key *key, const char *except,
-                   int64_t until_us, int64_t *time_us, struct err *err);
+                   int64_t since_us, int64_t until_us, int64_t *time_us, struct err *err);
 
 /* One object, which points into the moment. False: it has none with this key. */
 bool moment_find(const struct moment *moment, const struct resource_key *key, struct state_object *out);

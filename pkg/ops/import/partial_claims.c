@@ -127,6 +127,13 @@ static bool is_retained_for(const json_t *volume, const json_t *claim)
            !strcmp(json_str_or_empty(ref, "name"), kube_name(claim));
 }
 
+static void mention_retained(struct step *step, const json_t *volume)
+{
+    json_auto_t *note = step->note;
+    step->note = json_sprintf("%s; the retained volume %s still exists, and may have newer data",
+                              json_string_value(note), kube_name(volume));
+}
+
 int partial_plan_claim(struct partial *p, struct step *step, struct err *err)
 {
     json_t *claim = step->item.wanted, *spec = json_at(claim, "spec");
@@ -137,9 +144,9 @@ int partial_plan_claim(struct partial *p, struct step *step, struct err *err)
     if (step->existing || !step->volume)
         return step->existing ? plan_existing(p, step, err) : 0;
     revive_withdraw_expansion(step->item.resource, claim, step->item.object);
-    if (!json_at(step->volume, "copy") && get_named_volume(p, claim, &volume, err))
+    if (get_named_volume(p, claim, &volume, err))
         return err->code;
-    step->rebinds = is_retained_for(volume, claim);
+    step->rebinds = is_retained_for(volume, claim) && !json_at(step->volume, "copy");
     if (step->rebinds) {
         step->note = json_sprintf("the backup has no copy, so it gets the retained volume %s as that is now",
                                   kube_name(volume));
@@ -147,9 +154,12 @@ int partial_plan_claim(struct partial *p, struct step *step, struct err *err)
     }
     rand_uuid(uuid);
     json_object_set_new(spec, "volumeName", json_sprintf("pvc-%s", uuid));
-    if (json_at(step->volume, "copy"))
-        return plan_copy(p, step, err);
-    plan_without_data(p, step, json_str_or_empty(step->volume, "missing"), STAYS_PENDING);
+    if (!json_at(step->volume, "copy"))
+        plan_without_data(p, step, json_str_or_empty(step->volume, "missing"), STAYS_PENDING);
+    else if (plan_copy(p, step, err))
+        return err->code;
+    if (is_retained_for(volume, claim))
+        mention_retained(step, volume);
     return 0;
 }
 

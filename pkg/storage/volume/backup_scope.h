@@ -11,6 +11,8 @@
 #define BACKUP_NODE_CONDITION "BackupLate"
 /* A claim has this condition, False, while no backup has a copy of its volume. */
 #define BACKUP_CLAIM_CONDITION "BackedUp"
+/* Its reason if the volume's node has left the cluster. Earlier copies may still exist. */
+#define BACKUP_GAP_NO_NODE "NoNode"
 
 /* Whether the volume is a folder that this Node has. */
 bool backup_volume_is_on(const json_t *volume, const json_t *node);

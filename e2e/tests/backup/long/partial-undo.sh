@@ -66,6 +66,19 @@ katena restore pvc/data-db-0 -n shop --yes
 nk 1 -n shop scale statefulset/db --replicas 1
 wait_equal 120 precious rows shop
 
+echo "once the backup has copied the empty claim, the restore names the time of the deleted one"
+wait_for 120 katena backup now
+check_output_lacks warning katena restore pvc/data-db-0 -n shop --as check --dry-run
+nk 1 -n shop delete pvc/data-db-0 pod/db-0 --wait=false
+wait_for 120 nk 1 -n shop exec db-0 -- test ! -e /data/rows
+wait_for 120 katena backup now
+nk 1 -n shop scale statefulset/db --replicas 0
+nk 1 -n shop delete pvc/data-db-0
+earlier=$(katena restore pvc/data-db-0 -n shop --dry-run | sed -n 's/^warning: .* add --at //p')
+katena restore pvc/data-db-0 -n shop --at "$earlier" --yes
+nk 1 -n shop scale statefulset/db --replicas 1
+wait_equal 120 precious rows shop
+
 echo "an object of a deleted namespace comes from before that deletion began, even if there is a new namespace"
 katena backup now
 nk 1 delete namespace shop

@@ -101,6 +101,8 @@ check_output_lacks katena.io/restoring nk 1 get namespace shop -o yaml
 
 echo "no empty volume takes the place of one without a copy, and a retained one is bound again"
 excluded=$(volume_of copy data-db-0)
+back_up
+copied=$(date -u +%FT%T.%6NZ)
 nk 1 patch pv "$excluded" -p '{"metadata": {"annotations": {"katena.io/backup": "false"}}, "spec": {"persistentVolumeReclaimPolicy": "Retain"}}'
 back_up
 check_fails "backups do not include this volume" restore sts/db -n copy --as other
@@ -110,6 +112,7 @@ wait_equal 60 other nk 1 -n third get pvc till-other-0 -o 'jsonpath={.metadata.o
 wait_contains 60 Unschedulable nk 1 -n third get pod other-0 -o yaml
 nk 1 -n copy delete sts/db
 wait_equal 120 "" nk 1 -n copy get pvc -o name
+check_contains "$(restore sts/db -n copy --at "$copied" --dry-run)" "the retained volume $excluded still exists"
 restore sts/db -n copy
 wait_equal 180 one in_db copy 'cat /v/data/conf/a'
 check_equal "$(volume_of copy data-db-0)" "$excluded"

@@ -56,6 +56,8 @@ static void only_a_backup_that_has_it_counts(void **state)
     check(volume, "", READY, LATE("False"), READY, "everything: it has no replica and no backup");
     check(volume, "{'type': 'BackedUp', 'status': 'False'}", LATE("False"), "", "",
           "everything: it has no replica and no backup");
+    check(volume, "{'type': 'BackedUp', 'status': 'False', 'reason': 'NoNode'}", "", LATE("False"), "",
+          "all that the backup lacks: its node has left the cluster");
 }
 
 static void other_volumes_are_not_on_a_node(void **state)

@@ -117,7 +117,7 @@ static void put_run(int64_t run, const struct buf *part)
 static int64_t last_alive(const char *name, int64_t until_us)
 {
     int64_t time_us;
-    ok(run_last_alive(&vault, &(struct resource_key){"", "namespaces", "", name}, NULL, until_us, &time_us,
+    ok(run_last_alive(&vault, &(struct resource_key){"", "namespaces", "", name}, NULL, 0, until_us, &time_us,
                       &err));
     return time_us;
 }
