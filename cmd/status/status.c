@@ -101,6 +101,14 @@ static json_t *status_without_server(const char *reason, const char *message, co
     return status;
 }
 
+static json_t *status_without_access(void)
+{
+    json_t *status = status_without_server("Unauthorized", "The server does not accept these credentials",
+                                           "katena kubeconfig, on a server");
+    json_set_str(status, "state", "Unknown");
+    return status;
+}
+
 static void set_detail(json_t *status, const struct err *why)
 {
     mem_auto char *line = mem_strndup(why->message, strcspn(why->message, "\n"));
@@ -131,7 +139,9 @@ static void add_stored_backup(json_t *status, const char *data_dir, const char *
 static json_t *describe_stopped_server(const char *data_dir, const struct node_record *record)
 {
     mem_auto char *message = mem_printf("This server, %s, %s", record->name, explain_record(record));
-    json_t *status = record->removed ? NULL : ask_other_servers(data_dir, record->name);
+    if (record->removed)
+        return status_without_server("LocalNodeDown", message, "katena status, on a server of that cluster");
+    json_t *status = ask_other_servers(data_dir, record->name);
     if (status) {
         summary_add_problem(status, "LocalNodeDown", message, READ_LOG);
         return status;
@@ -187,7 +197,8 @@ static json_t *find_status(const struct remote_options *options)
     if (status || (!kubeconfig && is_agent(data_dir)))
         return status ?: describe_agent(data_dir);
     bool has_record = !node_record_load(&record, data_dir, &(struct err){0}) && *record.name;
-    status = asks_here && has_record && err.code != ERR_UNAUTHORIZED
+    status = err.code == ERR_UNAUTHORIZED ? status_without_access()
+             : asks_here && has_record
                  ? describe_stopped_server(data_dir, &record)
                  : status_without_server("NoServer", "No server answers", "katena help status");
     node_record_free(&record);

@@ -73,14 +73,15 @@ static void print_backup(const json_t *backup)
     print_row("Backup:", &text);
 }
 
-static void print_losses(const json_t *losses)
+static void print_losses(const json_t *losses, bool is_partial)
 {
     buf_auto struct buf text = BUF_INIT;
     size_t count = json_array_size(losses);
     if (!losses)
         return;
-    buf_puts(&text,
-             count ? "if a node died now, this would be lost:" : "nothing would be lost if a node died now");
+    buf_puts(&text, count        ? "if a node died now, this would be lost:"
+                    : is_partial ? "unknown; nothing that could be read would be lost if a node died now"
+                                 : "nothing would be lost if a node died now");
     print_row("Data:", &text);
     for (size_t i = 0; i < count && i < LOSSES_MAX; i++) {
         const json_t *loss = json_array_get(losses, i);
@@ -149,7 +150,7 @@ void status_screen_print(const json_t *status)
     print_nodes("Agents:", json_at(status, "agents"));
     print_majority(status);
     print_backup(json_at(status, "backup"));
-    print_losses(json_at(status, "ifNodeDies"));
+    print_losses(json_at(status, "ifNodeDies"), json_object_size(json_at(status, "unknown")));
     json_object_foreach(json_at(status, "unknown"), part, why)
         output_line("%-12s%s: %s", "Unknown:", part, json_or_empty_(why));
     size_t shown = print_problems("Problems:", COLOR_BAD, json_at(status, "problems"), PROBLEMS_MAX);

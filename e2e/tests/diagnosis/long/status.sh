@@ -69,6 +69,9 @@ wait_equal 60 '["Healthy","SinceBackup"] 0' member 1 '[.state, .ifNodeDies[].los
 echo "a user who may see little"
 "$KATENA" kubeconfig --data-dir "$(net_dir 1)" --user clerk >clerk.yaml
 check_equal "$("$KATENA" status --kubeconfig clerk.yaml -o json | jq -r .state || true)" Unknown
+check_output_lacks "nothing would be lost" eval "$KATENA status --kubeconfig clerk.yaml || true"
+"$KUBECTL" --kubeconfig clerk.yaml config view --raw -o json | jq '.users[0].user = {token: "wrong"}' >stranger.json
+check_equal "$("$KATENA" status --kubeconfig stranger.json -o json | jq -r '"\(.state) \(.problems[0].reason)"' || true)" "Unknown Unauthorized"
 
 echo "an application fails, and recovers"
 nk 1 -n shop delete configmap settings
