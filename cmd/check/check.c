@@ -12,6 +12,7 @@
 #include "base/file.h"
 #include "base/listener.h"
 #include "base/mem.h"
+#include "base/path_probe.h"
 #include "base/portable.h"
 #include "base/ports.h"
 #include "base/subprocess.h"
@@ -284,7 +285,11 @@ static void check_storage_path(struct check *c)
 static void check_backup_dir(struct check *c, const char *dir)
 {
     struct statfs fs;
-    if (dir && *dir == '/' && statfs(dir, &fs) == 0)
+    if (!dir || *dir != '/')
+        return;
+    if (!path_responds(dir))
+        tell(c, false, WANTED, "check its disk or file server", "response from the backup directory %s", dir);
+    else if (statfs(dir, &fs) == 0)
         tell(c, fs.f_type != TMPFS_MAGIC, WANTED, "choose a --backup on a disk",
              "persistent file system at %s", dir);
 }

@@ -10,6 +10,7 @@
 #include "base/file.h"
 #include "base/foreign_dir.h"
 #include "base/mem.h"
+#include "base/path_probe.h"
 #include "base/retention.h"
 #include "codec/json.h"
 #include "cri/external.h"
@@ -227,7 +228,7 @@ static bool is_on_another_disk(const char *path, const char *data_dir)
 static void review_backup_dir(struct review *r)
 {
     const char *dir = r->node->backup.target, *data_dir = r->node->data_dir;
-    if (!dir || *dir != '/')
+    if (!dir || *dir != '/' || !path_responds(dir)) /* a file server that is off must not hold up the start */
         return;
     review_place(r, "backup", dir);
     if (path_is_within(dir, data_dir) && (!is_on_another_disk(dir, data_dir) || is_in_managed_part(r, dir)))

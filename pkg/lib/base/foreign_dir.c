@@ -2,6 +2,7 @@
 #include "base/foreign_dir.h"
 
 #include "base/mem.h"
+#include "base/path_probe.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -121,6 +122,14 @@ static bool has_own_contents(const char *name)
     return !strcmp(name, "storage") || !strcmp(name, "containerd");
 }
 
+/* AT_STATX_DONT_SYNC does not ask a file server. */
+static bool is_hanging_mount(const char *path)
+{
+    struct statx status;
+    return !statx(AT_FDCWD, path, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, 0, &status) &&
+           status.stx_attributes & STATX_ATTR_MOUNT_ROOT && !path_responds(path);
+}
+
 static bool search(struct foreign_dir *out, const char *path, bool goes_deeper)
 {
     DIR *dir = opendir(path);
@@ -130,6 +139,8 @@ static bool search(struct foreign_dir *out, const char *path, bool goes_deeper)
         if (*entry->d_name == '.' || (entry->d_type != DT_DIR && entry->d_type != DT_UNKNOWN))
             continue;
         mem_auto char *child = mem_printf("%s/%s", path, entry->d_name);
+        if (is_hanging_mount(child))
+            continue;
         found = recognize(out, child, ANY_COPY) ||
                 (goes_deeper && !has_own_contents(entry->d_name) && search(out, child, false));
     }

@@ -17,8 +17,8 @@ struct foreign_dir {
 /* Finds one that is the path itself, or contains it. A backup of the datastore and the keys does not count.
  */
 bool foreign_dir_around(struct foreign_dir *out, const char *path);
-/* Finds one, or a backup of one, in a data directory of katena or up to two levels below it. Volumes are not
- * searched. */
+/* Finds one, or a backup of one, in a data directory of katena or up to two levels below it. Volumes, and
+ * mounts that hang, are not searched. */
 bool foreign_dir_below(struct foreign_dir *out, const char *data_dir);
 
 /* Whether the path is that directory or inside it, or would be once it is created. */

@@ -41,6 +41,7 @@ check_fails "not respond" mkatena 1 backup status &
 status=$!
 check_fails "not respond" mkatena 1 backup now
 wait "$status"
+check_contains "$("$KATENA" check --data-dir "$(member_dir 1)" --control-plane-only || true)" "check its disk or file server"
 
 echo "so do a stop and a start"
 member_end 1 TERM

@@ -3,6 +3,7 @@
 
 #include "base/foreign_dir.h"
 #include "base/mem.h"
+#include "base/path_probe.h"
 #include "client/kube.h"
 #include "codec/json.h"
 #include "volume/local/local_volume_plan.h"
@@ -47,6 +48,10 @@ int nested_data_check(struct nested_data *n, const json_t *volume, struct err *e
 {
     const char *path = local_volume_path(volume), *name;
     json_t *parent;
+    if (n->backup && !path_responds(n->backup))
+        return err_set(err, ERR_UNAVAILABLE,
+                       "%s is not deleted while the backup's directory, which may be in it, does not respond",
+                       path);
     if (n->backup && path_is_within(n->backup, path))
         return err_set(err, ERR_FORBIDDEN, "%s is not deleted, because the node's backup is in it", path);
     pthread_mutex_lock(&n->lock);

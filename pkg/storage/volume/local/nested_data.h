@@ -15,7 +15,8 @@ void nested_data_free(struct nested_data *n);
 
 /* Of each PersistentVolume that a watch shows. is_here: it exists, and is this node's. */
 void nested_data_note(struct nested_data *n, const json_t *volume, bool is_here);
-/* ERR_FORBIDDEN names what is in the volume's directory. Blocks. */
+/* ERR_FORBIDDEN names what is in the volume's directory. ERR_UNAVAILABLE: the backup's directory hangs.
+ * Blocks. */
 int nested_data_check(struct nested_data *n, const json_t *volume, struct err *err);
 
 #endif
