@@ -23,6 +23,7 @@
 #include "pack/flow.h"
 #include "quarantine/quarantine.h"
 #include "reconcile/reconciler.h"
+#include "manifest/manifest_failures.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -258,6 +259,9 @@ static int withdraw(struct manifests *m, const char *name, const json_t *object,
 static void tell_failure(struct manifests *m, const char *name, json_t *file, const char *message)
 {
     json_auto_t *node = json_pack("{s{ss ss}}", "metadata", "name", m->node, "uid", m->node);
+    json_t *failure = json_object_ensure(file, "failure");
+    json_set_int(failure, "since", json_int_or(clock_mono_us(), failure, "since"));
+    json_object_set_new(failure, "message", json_string_nocheck(message));
     if (json_at(file, "told", message))
         return;
     json_object_set_new_nocheck(json_object_ensure(file, "told"), message, json_true());
@@ -292,9 +296,12 @@ static void apply_left(struct manifests *m, const char *name, json_t *file)
             json_array_remove(left, i);
     }
     long long lost = json_int_or(0, file, "lost");
-    if (json_array_size(left))
+    if (json_array_size(left)) {
         m->again = true;
-    else if (lost)
+        return;
+    }
+    json_object_del(file, "failure");
+    if (lost)
         log_warn("manifests", "%s: newer files override %lld of its objects", name, lost);
     else
         log_info("manifests", "%s is %s", name, is_disabled(m, name) ? "disabled" : "applied");
@@ -460,6 +467,18 @@ static void request_reviews(struct manifests *m)
 
 /* ---- passes ---- */
 
+static void publish_failures(const struct manifests *m)
+{
+    json_t *failures = json_object(), *file;
+    const char *name;
+    json_object_foreach(m->files, name, file)
+    {
+        if (json_at(file, "failure"))
+            json_object_set_new_nocheck(failures, name, json_deep_copy(json_at(file, "failure")));
+    }
+    manifest_failures_set(failures);
+}
+
 static int64_t run_pass(void *arg)
 {
     struct manifests *m = arg;
@@ -473,6 +492,7 @@ static int64_t run_pass(void *arg)
     m->reviews = atomic_exchange(&m->wants_review_now, false) || review_is_due;
     if (walk(m))
         request_reviews(m);
+    publish_failures(m);
     now_us = clock_mono_us();
     if (atomic_exchange(&m->wants_review, false) && json_object_size(m->files))
         m->review_at_us = now_us + REVIEW_US;
@@ -523,6 +543,7 @@ void manifests_stop(struct manifests *m)
         peer_rpc_withdraw(m->options.rpc, REVIEW_SERVICE);
     }
     reconciler_free(m->reconciler);
+    manifest_failures_set(NULL);
     if (m->inotify_fd >= 0)
         close(m->inotify_fd);
     if (m->events)

@@ -76,6 +76,7 @@ static const char *const reason_names[PROBLEM_REASONS] = {
     [PROBLEM_POD_WAITING] = "PodWaiting",
     [PROBLEM_WORKLOAD_SHORT] = "WorkloadShort",
     [PROBLEM_HOST_DEFECT] = "HostDefect",
+    [PROBLEM_MANIFEST_FAILED] = "ManifestFailed",
     [PROBLEM_CANNOT_SLEEP] = "CannotSleep",
     [PROBLEM_LOAD_BALANCER_PENDING] = "LoadBalancerPending",
     [PROBLEM_ERROR_BUDGET_EXHAUSTED] = "ErrorBudgetExhausted",

@@ -57,6 +57,7 @@ enum problem_reason {
     PROBLEM_POD_WAITING, /* from here on they are not urgent: the dashboard shows them as warnings */
     PROBLEM_WORKLOAD_SHORT,
     PROBLEM_HOST_DEFECT,
+    PROBLEM_MANIFEST_FAILED,
     PROBLEM_CANNOT_SLEEP,
     PROBLEM_LOAD_BALANCER_PENDING,
     PROBLEM_ERROR_BUDGET_EXHAUSTED,

@@ -22,6 +22,7 @@
 #include "health/unsafe_settings.h"
 #include "ledger/quorum.h"
 #include "ledger/readiness.h"
+#include "manifest/manifest_failures.h"
 #include "object/storage.h"
 #include "pki/own_cert.h"
 #include "quarantine/quarantine.h"
@@ -33,7 +34,8 @@
 #define FREE_MIN_PERCENT 10          /* unused images have gone at 15, and pods go at 5 */
 #define CLONE_US INT64_C(3600000000) /* the refused machine stops within seconds */
 #define CLOCK_WRONG_US INT64_C(10000000)
-#define SEALED_MAX 65536 /* no certificate, but many a release of Helm, is larger */
+#define MANIFEST_US INT64_C(30000000) /* until then, its namespace or definition may still come */
+#define SEALED_MAX 65536              /* no certificate, but many a release of Helm, is larger */
 
 /* ---- objects ---- */
 
@@ -476,6 +478,21 @@ static void look_at_quarantine(struct api_server *server, json_t *problems)
     }
 }
 
+static void look_at_manifests(const struct api_server *server, json_t *problems)
+{
+    json_auto_t *failures = manifest_failures();
+    const char *node = api_node_name(server), *file;
+    json_t *failure;
+    json_object_foreach(failures, file, failure)
+    {
+        if (clock_mono_us() - json_int_or(0, failure, "since") > MANIFEST_US)
+            json_set_str(problem_add(problems, PROBLEM_MANIFEST_FAILED, node,
+                                     json_str_or_empty(failure, "message"),
+                                     "Node %s cannot apply the manifest %s", node, file),
+                         "node", node);
+    }
+}
+
 void survey_node(struct api_server *server, json_t *problems)
 {
     look_at_committee(server, problems);
@@ -488,6 +505,7 @@ void survey_node(struct api_server *server, json_t *problems)
     look_at_certificates(server, problems);
     look_at_key_rotation(server, problems);
     look_at_quarantine(server, problems);
+    look_at_manifests(server, problems);
     unsafe_settings_judge_self(problems, api_node_name(server));
     late_judge_self(problems, api_node_name(server));
 }
