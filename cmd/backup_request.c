@@ -4,7 +4,6 @@
 #include "settings.h"
 
 #include "base/mem.h"
-#include "base/rand.h"
 #include "cluster/backups.h"
 #include "codec/json.h"
 
@@ -26,7 +25,6 @@ static int ask(void *remote, const char *method, const char *path, const json_t 
     return remote_ask(remote, method, path, body, reads_backup ? 0 : ASK_TIMEOUT_S, out, err);
 }
 
-/* With one session for all requests, `katena undo` takes a restore as one change. */
 static int connect_cluster(struct backup_request *r, const json_t *settings, struct err *err)
 {
     const char *named = settings_last(settings, "kubeconfig");
@@ -34,13 +32,9 @@ static int connect_cluster(struct backup_request *r, const json_t *settings, str
     const struct remote_options where = {.data_dir = found ? settings_from_command_line(settings, "data-dir")
                                                            : settings_last(settings, "data-dir"),
                                          .kubeconfig = kubeconfig};
-    char session[RAND_UUID_MAX];
     signal(SIGPIPE, SIG_IGN);
     if (remote_open_options(&r->remote, &where, err))
         return err->code;
-    rand_uuid(session);
-    r->remote.config.headers = r->remote.config.headers ?: json_array();
-    json_array_append_new(r->remote.config.headers, json_sprintf("Kubectl-Session: %s", session));
     r->options.source.cluster = (struct import_api){ask, &r->remote};
     return 0;
 }

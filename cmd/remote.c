@@ -4,6 +4,7 @@
 #include "base/file.h"
 #include "base/ip.h"
 #include "base/mem.h"
+#include "base/rand.h"
 #include "base/trim.h"
 #include "base/url.h"
 #include "cluster/join.h"
@@ -125,6 +126,15 @@ static void set_url(struct remote *q, const char *host)
     json_array_append_new(q->config.headers, json_sprintf("Host: %.*s", (int)(path - authority), authority));
 }
 
+/* With one session for all its requests, `katena undo` takes a command as one change. */
+static void set_session(struct kubeconfig *config)
+{
+    char session[RAND_UUID_MAX];
+    rand_uuid(session);
+    config->headers = config->headers ?: json_array();
+    json_array_append_new(config->headers, json_sprintf("Kubectl-Session: %s", session));
+}
+
 static int open_client(struct remote *q, struct err *err)
 {
     const struct kubeconfig *config = &q->config;
@@ -143,6 +153,7 @@ static int open_client(struct remote *q, struct err *err)
                                         !q->direct && (!config->tls_server_name || !bypasses_proxy(host)),
                                     .proxy = proxy};
     set_url(q, host);
+    set_session(&q->config);
     return https_open(&q->https, &options, err);
 }
 

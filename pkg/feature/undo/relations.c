@@ -108,9 +108,11 @@ static void require_valid_update(struct step *step)
         return;
     validate_object(step->facts.kind, step->decision.object, step->facts.live, &errors);
     if (errors.count) {
-        overrule(step, STEP_CONFLICT,
-                 step->facts.deleted ? "its replacement cannot be changed back; delete that first"
-                                     : "the API does not allow changing it back");
+        overrule(
+            step, STEP_CONFLICT,
+            step->facts.deleted
+                ? "its replacement cannot be changed back; delete that, and then undo this change by its ID"
+                : "the API does not allow changing it back");
         json_array_append_new(step->decision.conflicts, json_string(errors.items[0].field));
     }
     field_errors_free(&errors);

@@ -5,6 +5,8 @@
 #include "codec/json.h"
 #include "helpers/revive.h"
 #include "history/history.h"
+#include "object/storage.h"
+#include "object/storage_rebind.h"
 #include "replay/replay.h"
 
 #include <string.h>
@@ -86,12 +88,24 @@ static bool has_live_version(const struct step_facts *facts, const json_t *objec
     return json_equal(json_at(object, "apiVersion"), json_at(facts->live, "apiVersion"));
 }
 
+/* A swap gives a restored claim the volume that the application had until then. */
+static bool has_swapped_volume(const struct step_facts *facts)
+{
+    return kube_annotation(facts->live, STORAGE_RESTORED_FOR) &&
+           kube_annotation(facts->live, REBIND_FORMER_VOLUME) &&
+           !json_equal(json_at(facts->live, "spec", "volumeName"),
+                       json_at(facts->created, "spec", "volumeName"));
+}
+
 static void undo_creation(struct step_decision *out, const struct step_facts *facts)
 {
     bool same = facts->revived || !strcmp(kube_uid(facts->live), kube_uid(facts->created));
     if (!facts->live || !same || kube_deleting(facts->live))
         return;
-    if (facts->changed_later && !is_equivalent(facts, facts->created, facts->live))
+    if (has_swapped_volume(facts))
+        conclude(out, STEP_CONFLICT,
+                 "it has the data of another claim now; `katena volume swap` with its name swaps them back");
+    else if (facts->changed_later && !is_equivalent(facts, facts->created, facts->live))
         conclude(out, STEP_CONFLICT, "it was changed later");
     else
         out->action = STEP_DELETE;
@@ -110,12 +124,32 @@ static bool is_reverted(const struct step_facts *facts)
     return !json_array_size(conflicts) && is_equal(undone, facts->live);
 }
 
+/* While a swap or a conversion is still running, reverting its request cancels it. */
+static bool has_finished_rebinding(const struct step_facts *facts)
+{
+    const json_t *edit = json_array_get(facts->edits, 0);
+    return !kube_annotation(json_at(edit, "before"), REBIND_RECORD) &&
+           kube_annotation(json_at(edit, "after"), REBIND_RECORD) &&
+           !kube_annotation(facts->live, REBIND_RECORD) && !kube_annotation(facts->live, REBIND_ERROR);
+}
+
+static const char *explain_deletion(const struct step_facts *facts)
+{
+    return !strcmp(facts->resource, "persistentvolumes")
+               ? "it was deleted later; `katena volume trash list` shows whether its data is still there"
+               : "it was deleted later";
+}
+
 static void undo_edits(struct step_decision *out, const struct step_facts *facts)
 {
     const json_t *original = json_at(json_array_get(facts->edits, 0), "before");
-    if (!facts->live || kube_deleting(facts->live)) {
+    if (has_finished_rebinding(facts)) {
+        conclude(out, STEP_CONFLICT,
+                 "its claim has got another volume; only another `katena volume swap` or `katena volume "
+                 "convert` reverses that");
+    } else if (!facts->live || kube_deleting(facts->live)) {
         if (!revive_is_derived(facts->resource, original))
-            conclude(out, STEP_CONFLICT, "it was deleted later");
+            conclude(out, STEP_CONFLICT, explain_deletion(facts));
     } else if (!facts->revived && strcmp(kube_uid(facts->live), kube_uid(original)) != 0) {
         if (!revive_is_derived(facts->resource, original))
             conclude(out, STEP_CONFLICT, "it was replaced later");
@@ -144,7 +178,7 @@ static const char *advice_for_taken_name(const struct step_facts *facts)
 {
     return !strcmp(facts->resource, "persistentvolumeclaims")
                ? "another claim has its name"
-               : "another object has its name; delete that one first";
+               : "another object has its name; delete that one, and then undo this change by its ID";
 }
 
 /* Another object has the name. It is overwritten only if the unit itself or a controller has made it. */

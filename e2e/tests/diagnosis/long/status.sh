@@ -82,6 +82,21 @@ check_equal "$(member 2 .next)" '["katena diagnose -n shop"] 1'
 nk 1 -n shop create configmap settings --from-literal currency=EUR
 wait_equal 90 '[] 0' reasons 2
 
+echo "a manifest cannot be applied, and is corrected"
+echo '{apiVersion: v1, kind: ConfigMap, metadata: {name: menu}, date: {tea: "2"}}' >"$(net_dir 2)/manifests/menu.yaml"
+wait_equal 120 '["ManifestFailed"] 1' reasons 1
+check_contains "$(status 1)" "Node node2 cannot apply the manifest menu.yaml"
+sed -i s/date/data/ "$(net_dir 2)/manifests/menu.yaml"
+wait_equal 60 '[] 0' reasons 1
+
+echo "one command of katena is one change"
+echo '{apiVersion: v1, kind: List, items: [{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}, {apiVersion: v1, kind: ConfigMap, metadata: {name: b}}]}' \
+    >"$(net_dir 1)/manifests/pair.yaml"
+wait_for 60 nk 1 get configmap a b
+"$KATENA" manifest delete pair.yaml --data-dir "$(net_dir 1)"
+"$KATENA" undo --yes --data-dir "$(net_dir 1)"
+nk 1 get configmap a b
+
 echo "the agent is down"
 net_end 3 KILL
 wait_equal 60 '["node3"] 1' member 1 .agents.down

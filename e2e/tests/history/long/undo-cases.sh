@@ -148,7 +148,7 @@ k delete pvc/static pv/static
 echo "a replacement with another immutable field is named"
 k create rolebinding reader --clusterrole view --user ana
 k create rolebinding reader --clusterrole edit --user ana --dry-run=client -o json | k replace --force -f -
-check_fails "delete that first; fields: roleRef" undo
+check_fails "delete that, and then undo this change by its ID; fields: roleRef" undo
 
 echo "a Service whose addresses were taken gets new ones"
 k create service nodeport web --tcp 80 --node-port 30777

@@ -53,6 +53,25 @@ static void check(struct row row)
 }
 #define CHECK(...) check((struct row){.name = __VA_ARGS__})
 
+static void test_swaps(void **state)
+{
+#define ANNOTATED(annotations, volume) \
+    "{" META("u", ",'annotations':{" annotations "}") ",'spec':{'volumeName':'" volume "'}}"
+#define RESTORED "'katena.io/restored-for':'data'"
+#define REQUEST "{'before':" ANNOTATED("", "") ",'after':" ANNOTATED("'katena.io/rebind':'{}'", "") "}"
+    (void)state;
+    CHECK("a running swap is cancelled", .resource = "persistentvolumes", .edits = REQUEST,
+          .live = ANNOTATED("'katena.io/rebind':'{}'", ""), .action = STEP_UPDATE);
+    CHECK("a finished swap stays", .resource = "persistentvolumes", .edits = REQUEST,
+          .live = ANNOTATED("", ""), .action = STEP_CONFLICT);
+    CHECK("the claim with the application's data stays", .resource = "persistentvolumeclaims",
+          .created = ANNOTATED(RESTORED, "old"),
+          .live = ANNOTATED(RESTORED ",'katena.io/former-volume':'old'", "new"), .action = STEP_CONFLICT);
+    CHECK("after a second swap it is deleted", .resource = "persistentvolumeclaims",
+          .created = ANNOTATED(RESTORED, "old"),
+          .live = ANNOTATED(RESTORED ",'katena.io/former-volume':'new'", "old"), .action = STEP_DELETE);
+}
+
 static void test_edits(void **state)
 {
     (void)state;
@@ -113,6 +132,7 @@ static void test_deletions(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_edits),
+    cmocka_unit_test(test_swaps),
     cmocka_unit_test(test_creations),
     cmocka_unit_test(test_deletions),
 };
