@@ -869,6 +869,21 @@ static void test_a_new_claim_whose_data_is_in_the_trash(void **state)
     expect("");
 }
 
+static void test_restored_data_that_is_not_in_use_yet(void **state)
+{
+    (void)state;
+    recreate_claim();
+    json_array_clear(facts.trash);
+    put("PersistentVolume", "old", "{'metadata':{'annotations':{'katena.io/restored-from-trash':'uid'}}}");
+    put("PersistentVolumeClaim", "second",
+        "{'metadata':{'annotations':{'katena.io/restored-for':'data'}},'spec':{'volumeName':'old'},"
+        "'status':{'phase':'Bound'}}");
+    expect("DataInTrash PersistentVolumeClaim");
+    expect_part(first("hint"), "katena volume swap shop/second");
+    put("PersistentVolumeClaim", "second", "{'metadata':{'annotations':{'katena.io/former-volume':'new'}}}");
+    expect("");
+}
+
 static void test_a_claim_that_has_its_data_or_needs_none(void **state)
 {
     (void)state;
@@ -1059,6 +1074,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_missing_pull_secret_is_compared_with_the_error),
     TEST(test_a_change_comes_with_what_is_wrong_with_it),
     TEST(test_a_new_claim_whose_data_is_in_the_trash),
+    TEST(test_restored_data_that_is_not_in_use_yet),
     TEST(test_a_claim_that_has_its_data_or_needs_none),
     TEST(test_what_charts_leave_unused),
     TEST(test_the_place_of_an_error_is_not_its_subject),
