@@ -268,6 +268,9 @@ mkatena() {
     "$KATENA" "$@" --data-dir "$(member_dir "$i")"
 }
 
+# A node checks its certificates every ten minutes, and after each change of the network, such as a routing rule.
+members_check_certificates() { ip rule add to 198.51.100.1 table main && ip rule del to 198.51.100.1 table main; }
+
 members_finish() {
     local file pids=()
     for file in "$TEST_DIR"/member-*.pid; do

@@ -21,8 +21,7 @@ ages_write() {
     mk "$1" config view --raw -o 'jsonpath={.users[0].user}' | jq -r '."client-certificate-data", ."client-key-data"' |
         while read -r pem; do base64 -d <<<"$pem"; done >client.pem
     python3 "$ROOT/e2e/clients/history/ages.py" "127.0.0.$1" "$MEMBER_PORT" "${@:2}"
-    # The kernel knows nothing of this clock, so a route makes the nodes look at their certificates.
-    ip route add unreachable 198.51.100.1 && ip route del 198.51.100.1
+    members_check_certificates # the kernel knows nothing of this clock
 }
 
 # ages_status I NAME: the first number in that line of `katena chain status`.

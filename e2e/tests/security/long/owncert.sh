@@ -35,5 +35,5 @@ kill -USR2 "$(member_pid 1)"
 wait_for 30 grep -q "the reload is refused" "$(member_log 1)"
 trusted api.shop.test before.crt
 cp next.key own.key
-ip route add unreachable 198.51.100.1 && ip route del 198.51.100.1 # the node looks now, and not in ten minutes
+members_check_certificates
 wait_for 60 trusted api.shop.test next.crt

@@ -16,11 +16,11 @@ acting() { mkatena "$1" node list -o json | jq '[.items[] | select(.phase == "Ac
 wait_equal 30 2 acting 1
 cp "$(member_dir 1)/pki/ca.crt" first.crt
 
-# day N: since the cluster was made. The kernel knows nothing of this clock, so a route makes the nodes look.
+# day N: since the cluster was made. The kernel knows nothing of this clock, so it wakes no node.
 day() {
     echo "day $1"
     python3 -c 'import struct, sys; open("ahead", "r+b").write(struct.pack("q", int(sys.argv[1]) * 86400 * 1000000))' "$1"
-    ip route add unreachable 198.51.100.1 && ip route del 198.51.100.1
+    members_check_certificates
 }
 renewals() { grep -c "restarting with new certificates" "$(member_log 1)"; }
 any() { mk "$1" --insecure-skip-tls-verify --request-timeout 10s "${@:2}"; } # kubectl has the real clock
