@@ -60,11 +60,12 @@ export const SCREENS = {
     {id: 'billing', title: 'Usage and billing', uses: 'accounts.katena.io', view: lazy(() => import('./billing.js'), 'Billing')},
     {id: 'links', title: 'Cluster links', when: mayList('linksubscriptions.katena.io'), uses: 'linksubscriptions.katena.io',
       view: lazy(() => import('./links.js'), 'Links')},
+    {id: 'reputation', title: 'Reputation', when: mayList('reputations.katena.io'), uses: 'reputations.katena.io',
+      view: lazy(() => import('./reputation.js'), 'Reputation')},
     {id: 'kinds', title: 'All kinds', view: lazy(() => import('./list.js'), 'Kinds')},
   ],
   More: [
     {id: 'chain', title: 'Chain', when: ({self}) => self.seesChain, view: lazy(() => import('./chain.js'), 'Chain')},
-    {id: 'reputation', title: 'Reputation', when: mayList('reputations.katena.io'), view: lazy(() => import('./reputation.js'), 'Reputation')},
   ],
 };
 
