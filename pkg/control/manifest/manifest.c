@@ -19,11 +19,11 @@
 #include "client/partition.h"
 #include "codec/json.h"
 #include "manifest/directory.h"
+#include "manifest/manifest_failures.h"
 #include "manifest/plan.h"
 #include "pack/flow.h"
 #include "quarantine/quarantine.h"
 #include "reconcile/reconciler.h"
-#include "manifest/manifest_failures.h"
 
 #include <errno.h>
 #include <fcntl.h>
