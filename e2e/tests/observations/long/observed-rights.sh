@@ -75,6 +75,9 @@ k patch oracle cellar --type merge -p '{"spec": {"everySeconds": null}}'
 wait_equal 120 7 field oracle/cellar .status.value
 
 echo "the day's totals survive a restart, and go to the node that becomes the witness"
+# The slots around the handover may count as not observed. A minute that is not in the chain is more than node 2 can add by itself.
+is_older() { [ $((EPOCHSECONDS - $(field slo/web .status.record.latest.slot))) -gt "$1" ]; }
+wait_for 120 is_older 60
 net_end 1 TERM
 observed=$(jq '.[].values[1]' "$(net_dir 1)/observations.json")
 net_node_start 1
@@ -83,7 +86,7 @@ net_node_start 2
 await_probes 2
 rm www/index.html
 await_state web Breached
-check_equal "$(field slo/web ".status.record.latest | \"\(.signatures[].node) \([.values[1] - $observed, 10] | min)\"")" "node2 10"
+check_equal "$(field slo/web ".status.record.latest | \"\(.signatures[].node) \(.values[1] > $observed)\"")" "node2 true"
 
 echo "Scale needs the author's rights, and stops at its bound"
 k create role prober --verb get --resource services/proxy
