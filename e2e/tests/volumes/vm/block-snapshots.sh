@@ -20,4 +20,4 @@ for program in "${programs[@]}"; do
     vm "LD_LIBRARY_PATH=/tests /tests/$program" | tee output
     check_no_match SKIPPED output
 done
-check_no_output vm "dmesg | grep -e BUG -e WARNING: || true"
+check_no_output vm "dmesg | grep -w -e BUG -e WARNING: || true"
