@@ -252,16 +252,32 @@ static void release_devices(struct turn *turn)
     turn_wake(turn, retry_time_us(++pod->claim_failures, SECOND, 120 * SECOND));
 }
 
-/* Whether a container that was stopped for its new image starts now. As in Kubernetes, the pod is told of
- * after that: without a probe it stays ready. */
+/* As in Kubernetes, the status does not show the time between such a container and its successor. So a pod
+ * without a probe stays ready. */
+static bool has_exited_for_change(const struct turn *turn, const struct kubelet_container *c)
+{
+    return c->now.state == POD_STATE_EXITED && !migrator_start_owed(c) &&
+           pod_container_changed(c, turn->object);
+}
+
 static bool replaces_container(const struct turn *turn, const struct pod_plan *plan)
 {
-    for (size_t i = 0; i < plan->action_count; i++) {
-        if (plan->actions[i].type != POD_ACTION_START)
-            continue;
-        const struct kubelet_container *c = turn->pod->containers[plan->actions[i].index];
-        if (c->now.state == POD_STATE_EXITED && !migrator_start_owed(c) &&
-            pod_container_changed(c, turn->object))
+    for (size_t i = 0; i < plan->action_count; i++)
+        if (plan->actions[i].type == POD_ACTION_START &&
+            has_exited_for_change(turn, turn->pod->containers[plan->actions[i].index]))
+            return true;
+    return false;
+}
+
+/* The exit may be seen before the call that stops the container has returned. That wakes the pod again. */
+static bool is_about_to_replace(const struct turn *turn, const struct pod_plan *plan)
+{
+    for (size_t i = 0; i < turn->pod->container_count && !plan->over; i++) {
+        const struct kubelet_container *c = turn->pod->containers[i];
+        pod_lock(c->pod);
+        bool is_stopping = c->killing;
+        pod_unlock(c->pod);
+        if (is_stopping && has_exited_for_change(turn, c))
             return true;
     }
     return false;
@@ -289,7 +305,7 @@ static bool carry_out(struct turn *turn, const struct pod_plan *plan)
     if (is_first_sandbox(turn, plan))
         return make_first_sandbox(turn, plan);
     bool tell_later = replaces_container(turn, plan);
-    if (!tell_later && !(turn->pod->removed && plan->action_count))
+    if (!tell_later && !is_about_to_replace(turn, plan) && !(turn->pod->removed && plan->action_count))
         turn_tell(turn, plan);
     bool go_on = plan->action_count > 0;
     for (size_t i = 0; i < plan->action_count && go_on; i++)
