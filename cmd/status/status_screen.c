@@ -65,6 +65,8 @@ static void print_backup(const json_t *backup)
         buf_printf(&text, "volumes copied %s ago", age);
     else if (has_any)
         buf_puts(&text, "no copy of the volumes since the server's start");
+    else if (json_array_size(json_at(backup, "unknown")))
+        buf_puts(&text, "none found");
     else
         buf_puts(&text, "none; set the server options backup and backup-key");
     put_names(&text, "; overdue on ", json_at(backup, "late"));

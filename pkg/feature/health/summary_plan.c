@@ -90,8 +90,11 @@ static json_t *loss_of_objects(const json_t *status)
     if (json_int_or(0, status, "servers", "all") != 1 || !json_at(status, "backup") ||
         json_array_size(json_at(status, "backup", "on")))
         return NULL;
-    return json_pack("{sO* ss ss}", "node", json_at(status, "node"), "loses", "Everything", "message",
-                     "all objects of the cluster: there is no other server and no backup");
+    bool is_known = !json_array_size(json_at(status, "backup", "unknown"));
+    return json_pack("{sO* ss ss}", "node", json_at(status, "node"), "loses",
+                     is_known ? "Everything" : "Unknown", "message",
+                     is_known ? "all objects of the cluster: there is no other server and no backup"
+                              : "all objects of the cluster, unless they have a backup");
 }
 
 /* Whether every server with a backup has listed its copies, and none has this volume. */

@@ -113,6 +113,15 @@ static void test_the_worst_losses_come_first(void **state)
     assert_string_equal(json_str(json_array_get(losses, 2), "claim"), "kept");
 }
 
+static void test_a_backup_that_cannot_be_read_is_not_called_missing(void **state)
+{
+    (void)state;
+    json_auto_t *status =
+        summarize("'nodes':" ONE_SERVER
+                  ",'backups':{'items':[{'node':'a','error':'it is starting'}]},'claims':{'items':[]}");
+    assert_string_equal(json_str(json_array_get(json_at(status, "ifNodeDies"), 0), "loses"), "Unknown");
+}
+
 static void test_only_a_copy_in_the_target_limits_a_loss(void **state)
 {
     (void)state;
@@ -142,6 +151,7 @@ static void test_a_load_balancer_without_an_address_is_a_problem(void **state)
 }
 
 static const struct CMUnitTest tests[] = {
+    cmocka_unit_test(test_a_backup_that_cannot_be_read_is_not_called_missing),
     cmocka_unit_test(test_only_a_copy_in_the_target_limits_a_loss),
     cmocka_unit_test(test_a_load_balancer_without_an_address_is_a_problem),
     cmocka_unit_test(test_absent_nodes_are_problems_once),
