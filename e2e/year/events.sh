@@ -82,7 +82,12 @@ begin_renumbering() {
             "route replace default via $SUBNET.254" | net_ip "$i" -batch -
     done
     tell_clients
+    # A server restarts with its new address, and a command that is running then fails.
+    for i in $(servers); do
+        [ -n "${FAULT[i]:-}" ] || wait_for 180 serves_at_new_address "$i"
+    done
 }
+serves_at_new_address() { sed -n "/address changed to $SUBNET.$1 /,\$p" "node$1.log" | grep 'serves the API'; }
 
 may_certificates() { is_calm; }
 begin_certificates() {
