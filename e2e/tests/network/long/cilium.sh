@@ -86,7 +86,8 @@ pods_anew
 
 echo "the built-in ones again"
 nk 1 delete pod/pod1 pod/pod2 --grace-period 1 --timeout 5m
-replacing_helm uninstall cilium -n kube-system --cascade foreground --wait --timeout 5m
+# Helm's default wait may end before it has heard of all objects, and then fails for one that it hears of.
+replacing_helm uninstall cilium -n kube-system --cascade foreground --wait=legacy --timeout 5m
 wait_equal 120 '' nk 1 -n kube-system get pods -o name
 # In place of a boot.
 for i in 1 2; do
