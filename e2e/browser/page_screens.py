@@ -138,7 +138,7 @@ def helm_chart(page: Browser) -> None:
     page.sees("HelmCharts", "Deployed", "embedded")
     look_everywhere(page, "helm-charts")
     page.click("managed")
-    page.sees("The HelmChart managed manages this release", "Install complete")
+    page.sees("The HelmChart managed manages this release", "Deployed from HelmChart")
     page.click("Upgrades")
     page.sees("member-1", "no action is needed")
     page.more("Merges")

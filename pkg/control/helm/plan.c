@@ -27,6 +27,7 @@ struct planning {
     const struct helm_input *in;
     const json_t *spec;
     struct buf identity;  /* what the digest is of */
+    struct buf contents;  /* what the description is of */
     size_t secret_values; /* bytes so far */
     struct err *err;
 };
@@ -69,6 +70,8 @@ static void add_values_file(struct planning *p, struct buf *text)
     if (!text->len)
         return;
     add_file(p, name, text);
+    buf_printf(&p->contents, "%zu:", text->len);
+    buf_append(&p->contents, text->data, text->len);
     add_argument(p, "--values=%s", name);
     buf_clear(text);
 }
@@ -102,6 +105,7 @@ static int add_values(struct planning *p, const json_t *spec)
     buf_auto struct buf text = BUF_INIT;
     int rc = 0;
     json_put_identity(&p->identity, spec);
+    json_put_identity(&p->contents, spec);
     buf_puts(&text, json_str_or_empty(spec, "valuesContent"));
     add_values_file(p, &text);
     if (json_object_size(json_at(spec, "values")))
@@ -285,8 +289,13 @@ int helm_plan_make(struct helm_plan *plan, const struct helm_input *in, struct e
     struct planning p = {.plan = plan, .in = in, .spec = json_at(in->chart, "spec"), .err = err};
     add_options(&p);
     int rc = add_values(&p, p.spec) ?: add_values(&p, json_at(in->config, "spec"));
+    char contents[FINGERPRINT_MAX];
     fingerprint(plan->digest, buf_str(&p.identity), p.identity.len);
+    fingerprint(contents, buf_str(&p.contents), p.contents.len);
+    snprintf(plan->description, sizeof(plan->description), HELM_DESCRIPTION "%s", contents);
+    json_array_insert_new(plan->arguments, 3, json_sprintf("--description=%s", plan->description));
     buf_free(&p.identity);
+    buf_free(&p.contents);
     return rc ?: add_authorities(&p) ?: add_registries(&p) ?: add_chart(&p);
 }
 
@@ -311,6 +320,12 @@ int64_t helm_timeout_us(const json_t *chart)
 {
     const int64_t us = helm_step_us(chart);
     return us > TIMEOUT_US ? us : TIMEOUT_US;
+}
+
+bool helm_is_deployed(const struct helm_plan *plan, const json_t *revision)
+{
+    return !strcmp(json_str_or_empty(revision, "status"), "deployed") &&
+           !strcmp(json_str_or_empty(revision, "description"), plan->description);
 }
 
 /* Helm also calls a release failed when it was ended in the middle, as by a restart of the node. That is no

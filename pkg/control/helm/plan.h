@@ -14,6 +14,9 @@
 #define HELM_AT_WORK "Installing"
 #define HELM_DEPLOYED "Deployed"
 
+/* What the description of a revision begins with, before a fingerprint. */
+#define HELM_DESCRIPTION "Deployed from HelmChart "
+
 struct helm_input {
     const json_t *chart, *config; /* config may be NULL */
     const char *data_dir;
@@ -27,6 +30,9 @@ struct helm_plan {
     json_t *files;                /* name: bytes, for the directory in which it runs */
     json_t *arguments;            /* that install or upgrade */
     char digest[FINGERPRINT_MAX]; /* differs when that is due; it tells nothing of Secrets */
+    /* For Helm's revision. It depends on the specs and the values alone, so it stays the same when the chart
+     * and its Secrets are created again. */
+    char description[sizeof(HELM_DESCRIPTION) + FINGERPRINT_MAX];
 };
 
 /* The plan is to be freed after a failure, too. */
@@ -37,6 +43,10 @@ void helm_plan_free(struct helm_plan *plan);
 int64_t helm_step_us(const json_t *chart);
 /* How long one step of Helm may take: that, and at least the default. */
 int64_t helm_timeout_us(const json_t *chart);
+
+/* Whether the latest revision, an entry of `helm history` or NULL, is the result of this plan. Another
+ * upgrade could then only do harm, because a chart may draw new passwords each time. */
+bool helm_is_deployed(const struct helm_plan *plan, const json_t *revision);
 
 enum helm_repair { HELM_GO_ON, HELM_UNINSTALL, HELM_ROLL_BACK, HELM_LEAVE };
 /* What comes first for a release in this state ("deployed", "failed", …; "": there is none). */

@@ -13,7 +13,7 @@
 
 #include <sys/stat.h>
 
-#define RUNS_MAX 4 /* repository, history, repair, upgrade */
+#define RUNS_MAX 4 /* history, repository, repair, upgrade */
 
 struct release {
     const char *program, *dir, *name;
@@ -69,14 +69,19 @@ static int uninstall(const struct release *r)
     return run(r, json_pack("[ssss]", "uninstall", "--ignore-not-found", timeout, r->name), NULL);
 }
 
-static int repair(const struct release *r)
+/* *out stays NULL if there is no release. */
+static int read_history(const struct release *r, json_t **out)
 {
     buf_auto struct buf text = BUF_INIT;
     int rc = run(r, json_pack("[ssss]", "history", "--max=1", "--output=json", r->name), &text);
     if (rc)
         return strstr(r->err->message, "release: not found") ? 0 : rc;
-    json_auto_t *history = json_parse(buf_str(&text), text.len, NULL);
-    const json_t *last = json_array_get(history, 0);
+    *out = json_parse(buf_str(&text), text.len, NULL);
+    return 0;
+}
+
+static int repair(const struct release *r, const json_t *last)
+{
     switch (helm_repair(r->in, json_str_or_empty(last, "status"))) {
     case HELM_UNINSTALL:
         return uninstall(r);
@@ -97,7 +102,7 @@ static int write_file(const struct release *r, const char *name, const char *byt
     return file_replace(path, bytes, len, r->err);
 }
 
-static int install(const struct release *r, const struct helm_plan *plan)
+static int prepare_chart(const struct release *r, const struct helm_plan *plan)
 {
     const char *name;
     const json_t *bytes;
@@ -110,7 +115,17 @@ static int install(const struct release *r, const struct helm_plan *plan)
     const char *why = strstr(buf_str(&said), "\n\t"); /* which it does not say among its errors */
     if (rc && why)
         return err_set(r->err, rc, "%.*s", (int)strcspn(why + 2, "\n"), why + 2);
-    return rc ?: repair(r) ?: run(r, json_copy(plan->arguments), NULL);
+    return rc;
+}
+
+static int install(const struct release *r, const struct helm_plan *plan)
+{
+    json_auto_t *history = NULL;
+    int rc = read_history(r, &history);
+    const json_t *last = json_array_get(history, 0);
+    if (rc || helm_is_deployed(plan, last))
+        return rc;
+    return prepare_chart(r, plan) ?: repair(r, last) ?: run(r, json_copy(plan->arguments), NULL);
 }
 
 static int prepare(const struct release *r)

@@ -13,6 +13,11 @@ metadata: {name: notes}
 data: {color: {{ .Values.color }}, size: {{ .Values.size }} }
 ---
 apiVersion: v1
+kind: Secret
+metadata: {name: notes}
+stringData: {password: p{{ randAlphaNum 16 }} }
+---
+apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: {name: {{ .Values.claim }} }
 spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 16Mi}}}
@@ -72,7 +77,7 @@ undo
 wait_equal 120 "red kept" state
 check_equal "$(revisions)" "superseded superseded deployed"
 
-echo "a HelmChart comes back with the data of its release"
+echo "a HelmChart comes back with the data and the generated password of its release"
 ln -s "$HELM" bin/helm
 node_end TERM
 PATH=$TEST_DIR/bin:$PATH node_start
@@ -83,10 +88,14 @@ metadata: {name: notes}
 spec: {chartContent: $(tar cz chart | base64 -w0), set: {color: blue}}
 YAML
 wait_equal 120 "blue kept" state
+k wait --for=condition=Ready helmchart/notes --timeout=120s
+password=$(k get secret notes -o 'jsonpath={.data.password}') before=$(revisions)
 k delete helmchart notes
 undo
 k wait --for=condition=Ready helmchart/notes --timeout=120s
 wait_equal 120 "blue kept" state
+check_equal "$(k get secret notes -o 'jsonpath={.data.password}')" "$password"
+check_equal "$(revisions)" "$before"
 
 echo "so does the claim that other values have renamed"
 k patch helmchart notes --type merge -p '{"spec": {"set": {"claim": "other"}}}'

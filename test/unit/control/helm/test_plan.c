@@ -21,7 +21,7 @@ static void assert_told(const char *spec, json_t *secret, const char *wanted)
     struct helm_plan plan;
     struct err err;
     int rc = helm_plan_make(&plan, &in, &err);
-    for (size_t i = 3; i < json_array_size(plan.arguments); i++)
+    for (size_t i = 4; i < json_array_size(plan.arguments); i++)
         buf_printf(&text, "%s%s", text.len ? " " : "", json_or_empty_(json_array_get(plan.arguments, i)));
     helm_plan_free(&plan);
     assert_string_equal(rc ? err.message : buf_str(&text), wanted);
@@ -47,6 +47,42 @@ static void test_arguments(void **state)
     assert_told("'valuesSecrets':[{'name':'s','keys':['k']}]", login, "Secret s has no key k");
     assert_told("'chart':'oci://a','valuesSecrets':[{'name':'s','keys':['k'],'ignoreUpdates':true}]", NULL,
                 "-- r oci://a");
+}
+
+/* Whether a revision in this state, made from the color red in version 1 of a Secret, is that of this chart.
+ */
+static bool is_deployed(const char *status, const char *spec, const char *color, int version)
+{
+    static const char chart[] =
+        "{'metadata':{'name':'r'},'spec':{%s,'valuesSecrets':[{'name':'s','keys':['k']}]}}",
+                      secret[] = "{'metadata':{'resourceVersion':'%d'},'data':{'k':'%s'}}";
+    json_auto_t *first = jq(chart, "'chart':'oci://a'"), *first_secret = jq(secret, 1, "cmVk");
+    json_auto_t *second = jq(chart, spec), *second_secret = jq(secret, version, color);
+    struct helm_plan before, now;
+    struct err err;
+    assert_int_equal(
+        helm_plan_make(&before, &(struct helm_input){.chart = first, .get = get_secret, .arg = first_secret},
+                       &err),
+        0);
+    assert_int_equal(
+        helm_plan_make(&now, &(struct helm_input){.chart = second, .get = get_secret, .arg = second_secret},
+                       &err),
+        0);
+    json_auto_t *revision = jq("{'status':'%s','description':'%s'}", status, before.description);
+    bool deployed = helm_is_deployed(&now, revision);
+    assert_false(helm_is_deployed(&now, NULL));
+    helm_plan_free(&before);
+    helm_plan_free(&now);
+    return deployed;
+}
+
+static void test_a_release_with_the_same_specs_and_values_is_not_upgraded(void **state)
+{
+    (void)state;
+    assert_true(is_deployed("deployed", "'chart':'oci://a'", "cmVk", 2));
+    assert_false(is_deployed("uninstalled", "'chart':'oci://a'", "cmVk", 1));
+    assert_false(is_deployed("deployed", "'chart':'oci://b'", "cmVk", 1));
+    assert_false(is_deployed("deployed", "'chart':'oci://a'", "Ymx1ZQ==", 2));
 }
 
 static enum helm_repair repair(const char *policy, const char *reason, const char *release)
@@ -87,6 +123,7 @@ static void test_any_stored_timeout_gives_a_usable_one(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_any_stored_timeout_gives_a_usable_one),
     cmocka_unit_test(test_arguments),
+    cmocka_unit_test(test_a_release_with_the_same_specs_and_values_is_not_upgraded),
     cmocka_unit_test(test_a_release_is_uninstalled_only_where_that_is_asked_for),
 };
 UNIT_MAIN(tests)
