@@ -221,7 +221,7 @@ both_lose_power() {
     check_equal "$(primary)" "$active"
 }
 
-# The one that returns waits a minute for the other.
+# The one that returns waits a minute for the other. It is not verified, so the former primary retains its replica.
 only_one_returns() {
     power_cut "$active"
     power_cut "$passive"
@@ -229,6 +229,7 @@ only_one_returns() {
     began=$SECONDS
     fails_over_to "$passive"
     power_on "$active"
+    image_has "$active" rows_pkey
 }
 
 primary_is_cut_off() {

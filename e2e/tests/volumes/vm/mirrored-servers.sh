@@ -121,6 +121,7 @@ primary_dies_and_is_tainted() {
     power_on "$active"
 }
 
+# The node that has booted is not verified, so the former primary retains its replica.
 one_boots_alone_and_the_other_is_tainted() {
     ASKED=$passive
     power_cut "$active"
@@ -132,6 +133,7 @@ one_boots_alone_and_the_other_is_tainted() {
     fails_over_to "$passive"
     taint "$active" -
     power_on "$active"
+    image_has "$active" rows_pkey
 }
 
 faults=(secondary_is_unplugged secondary_dies primary_is_unplugged primary_dies switch_fails both_write_after_a_cut one_boots_alone
