@@ -162,7 +162,7 @@ def drbdsetup(state, command, key, *rest):
         r["slice"] = (stop - start) // 2
     elif command == "invalidate":
         r["differs"] = False
-    elif command not in ("resize", "net-options"):
+    elif command not in ("resize", "net-options", "disk-options"):
         sys.exit(f"unknown command {command}")
 
 

@@ -286,6 +286,9 @@ disk_fails() {
     if [ "$1" = "$active" ]; then fails_over_to "$passive"; else rows_check "$active"; fi
     power_cut "$1"
     power_on "$1"
+    settle
+    # The node without a disk has sent DRBD's default rates to the other.
+    on "$passive" vm 'drbdsetup show all | grep c-fill-target'
 }
 primary_loses_its_disk() { disk_fails "$active"; }
 secondary_loses_its_disk() { disk_fails "$passive"; }

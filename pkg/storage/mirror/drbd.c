@@ -21,6 +21,8 @@
 
 /* Every block is read after each boot, so this has to be cheap on a small board. */
 #define VERIFY_OPTION "--verify-alg=crc32c"
+/* The defaults of a resync suit a link of a few MB/s. It slows down to c-min-rate while pods write. */
+#define RATE_OPTIONS "--resync-rate=50M", "--c-fill-target=4M", "--c-min-rate=5M", "--c-max-rate=1G"
 #define SECTOR 512
 
 #define RUN(err, ...) host_program_run((const char *[]){__VA_ARGS__, NULL}, 0, err)
@@ -89,7 +91,6 @@ int drbd_create_metadata(const struct drbd_resource *r, const char *metadata, st
                     : RUN(err, "drbdmeta", "--force", r->minor, "v08", device, "flex-external", "create-md");
 }
 
-/* The defaults of a resync suit a link of a few MB/s. It slows down to c-min-rate while pods write. */
 int drbd_attach(const struct drbd_resource *r, const char *data, const char *metadata, struct err *err)
 {
     mem_auto char *disk = NULL, *meta_disk = NULL;
@@ -100,8 +101,12 @@ int drbd_attach(const struct drbd_resource *r, const char *data, const char *met
         RUN(err, "drbdmeta", r->minor, "v08", meta_disk, "flex-external", "apply-al"))
         return err->code;
     return RUN(err, "drbdsetup", "attach", r->minor, disk, meta_disk, "flexible", "--on-io-error=detach",
-               "--fencing=resource-and-stonith", "--resync-rate=50M", "--c-fill-target=4M", "--c-min-rate=5M",
-               "--c-max-rate=1G");
+               "--fencing=resource-and-stonith", RATE_OPTIONS);
+}
+
+int drbd_set_rates(const struct drbd_resource *r, struct err *err)
+{
+    return RUN(err, "drbdsetup", "disk-options", r->minor, RATE_OPTIONS);
 }
 
 int drbd_down(const struct drbd_resource *r, struct err *err)
@@ -168,7 +173,7 @@ int drbd_verify(const struct drbd_resource *r, const char *local, const char *re
 {
     mem_auto char *first = mem_printf("--start=%" PRIu64, start / SECTOR),
                   *last = mem_printf("--stop=%" PRIu64, end / SECTOR);
-    return RUN(err, "drbdsetup", "net-options", local, remote, VERIFY_OPTION)
+    return drbd_set_rates(r, err) ?: RUN(err, "drbdsetup", "net-options", local, remote, VERIFY_OPTION)
                ?: RUN(err, "drbdsetup", "verify", r->minor, first, last);
 }
 

@@ -23,6 +23,9 @@ int drbd_read(const struct drbd_resource *r, struct drbd_status *out, struct err
 /* data and metadata are files. The disk of new metadata is inconsistent. */
 int drbd_create_metadata(const struct drbd_resource *r, const char *metadata, struct err *err);
 int drbd_attach(const struct drbd_resource *r, const char *data, const char *metadata, struct err *err);
+/* Sets the rates of a resync again, also on the connected peer. DRBD adopts those of each peer that connects,
+ * and a peer without a disk sends the defaults. */
+int drbd_set_rates(const struct drbd_resource *r, struct err *err);
 int drbd_down(const struct drbd_resource *r, struct err *err);
 /* Whether the disk, attached or not, has taken writes without the peer's since the two were last in sync.
  * With damaged metadata it may have, so *out is true. */

@@ -303,6 +303,8 @@ static int maintain(struct mirror_pass *p, const struct fencing_view *v, struct 
 {
     mirror_again(p, MAINTENANCE_US);
     int rc = v->drbd.primary && p->final ? mirror_remove_source(p, err) : 0;
+    bool is_resync_target = v->drbd.disk == DRBD_INCONSISTENT && v->drbd.peer_disk == DRBD_UP_TO_DATE;
+    rc = (is_resync_target ? drbd_set_rates(&p->replica.resource, err) : 0) ?: rc;
     rc = (v->is_primary || v->halting ? 0 : mirror_verify(p, err)) ?: rc;
     rc = replica_reserve(&p->replica, err) ?: rc;
     return grow(p, v, err) ?: rc;
