@@ -25,14 +25,17 @@ in_db 1 "cd /data; (while :; do
     dd if=piece of=\$((RANDOM % $FILES + 1)) bs=8192 count=1 seek=\$((RANDOM * 3)) conv=notrunc
     dd if=piece of=log bs=8192 count=1 conv=notrunc,fsync; sleep 0.25; done >/dev/null 2>&1 &)"
 in_db 1 '(while read -r now _ </proc/uptime; do echo $now; sleep 0.2; done >/dev/shm/ticks 2>&1 &)'
-# The command waits ten minutes for an agent, which then goes on.
-has_copies() { "$KATENA" backup list pvc/data-db-0 -n default -o json --data-dir "$(net_dir 1)" | jq -e ".copies | length >= $1"; }
+listed() { "$KATENA" backup list pvc/data-db-0 -n default -o json --data-dir "$(net_dir 1)" | jq -r "$1"; }
+# The volume may have a copy from before its files were written.
+has_copy_since() { [ "$(listed ".copies[0] >= \"$1\"")" = true ]; }
 for round in $(seq "${ROUNDS:-1}"); do
-    began=$SECONDS
-    until has_copies "$round" >/dev/null 2>&1; do
+    began=$SECONDS since=$(date -u +%FT%T)
+    # The command waits ten minutes for an agent, which then goes on.
+    until has_copy_since "$since"; do
         "$KATENA" backup now --data-dir "$(net_dir 1)" 2>errors || check_contains "$(<errors)" "has not finished its copy yet"
     done
     echo "copy $round: after $((SECONDS - began)) s"
+    check_equal "$(listed '[.files[] | select(.size == 1000000000)] | length')" "$FILES"
 done
 pause=$(in_db 1 'cat /dev/shm/ticks' | awk 'NR > 1 && $1 - last > most { most = $1 - last } { last = $1 } END { print most - 0.2 }')
 echo "the longest pause: $pause s"
