@@ -16,6 +16,7 @@ READINESS = ("Ready", "ContainersReady")
 class Case:
     scenario: str
     disturbance: str
+    spec: dict  # of the pod, as it was created
     labels: list  # of the checkpoints so far
     kubernetes: dict
     katena: dict
@@ -39,6 +40,11 @@ class Case:
     def starts(self, name):
         return self.kubernetes[f"{name} log"].split(", ").count("start")
 
+    def own_policies(self):
+        """The restartPolicy of each regular container that has another one than its pod."""
+        policies = {one["name"]: one.get("restartPolicy") for one in self.spec.get("containers", [])}
+        return {name: policy for name, policy in policies.items() if policy not in (None, self.spec.get("restartPolicy"))}
+
     def allow(self, key, pattern=".*"):
         """katena's value has to match the pattern. An absent value is an empty text."""
         if not re.fullmatch(pattern, str(self.katena.get(key, "")), re.DOTALL):
@@ -57,8 +63,8 @@ def deliberate(function):
     return function
 
 
-def expected_of_katena(scenario, disturbance, labels, kubernetes, katena):
-    case = Case(scenario, disturbance, labels, kubernetes, katena, dict(kubernetes))
+def expected_of_katena(scenario, disturbance, spec, labels, kubernetes, katena):
+    case = Case(scenario, disturbance, spec, labels, kubernetes, katena, dict(kubernetes))
     for kind in ("Normal", "Warning"):  # Kubernetes' side is incomplete
         case.allow(f"{kind} events dropped")
         if kubernetes.get(f"{kind} events dropped"):
@@ -108,6 +114,29 @@ def pod_without_sandbox_fails(c):
         c.is_last = True
 
 
+@deliberate
+def own_restart_policy_outlasts_sandbox(c):
+    """When the sandbox is lost, Kubernetes goes by the pod's policy. It starts a container with Never again, and takes the exit
+    code 0 after its SIGTERM for the success of one with OnFailure.
+    """
+    for name, policy in c.own_policies().items() if c.has_new_sandbox() else ():
+        log = c.kubernetes[f"{name} log"]
+        if policy == "Never" and c.runs(name) and c.starts(name) == c.katena[f"{name} log"].split(", ").count("start") + 1 > 1:
+            c.view, c.is_last = c.katena | {f"{name} log": log.rpartition(", start")[0]}, True
+        if policy == "OnFailure" and c.spec["restartPolicy"] == "Never" and c.kubernetes["pod"] == "Succeeded" and log.endswith("TERM"):
+            c.view, c.is_last = c.katena | {f"{name} log": log, "pod": "Failed", "running": ""}, True
+
+
+@deliberate
+def sidecars_outlast_unhealthy_container(c):
+    """If a probe ends the last container for good, Kubernetes runs the sidecars' preStop hooks while that is still stopping."""
+    is_stopping = any(c.runs(name) and c.kubernetes[f"{name} log"].endswith("TERM") for name in c.containers() if name.startswith("app"))
+    if is_stopping and c.kubernetes.get("pod") == "Running" and any(label.endswith(" hangs") for label in c.labels):
+        for name in c.containers():
+            if name.startswith("sidecar"):
+                c.allow(f"{name} log", re.escape(c.kubernetes[f"{name} log"].removesuffix(", preStop")))
+
+
 # ---- the status is more current ----
 
 @deliberate
@@ -121,6 +150,10 @@ def exits_are_reported_while_others_stop(c):
                 c.allow(key, "False .*")
             if c.kubernetes["Initialized"].startswith("False"):
                 c.allow("Initialized", "False .*")
+            if name.startswith("init") and c.katena.get(f"{name} state", "").startswith("terminated Completed"):
+                for app in filter(c.starts, (one["name"] for one in c.spec.get("containers", []))):
+                    c.allow(f"{app} state", "waiting CrashLoopBackOff")  # it has run before, and nothing comes before it now
+                    c.allow("pod", c.kubernetes["pod"].replace("Pending", "Running"))
 
 
 @deliberate

@@ -77,7 +77,7 @@ class Checker:
         stillness = Stillness(play.batch, look)
         while True:
             view = stillness.poll()
-            cases = [expected_of_katena(self.name, self.disturbance, self.labels, one, view) for one in recorded]
+            cases = [expected_of_katena(self.name, self.disturbance, play.spec, self.labels, one, view) for one in recorded]
             case = min(cases, key=lambda case: len(self.wrong_keys(case)))
             wrong = self.wrong_keys(case)
             if slow is None or (not wrong and stillness.has_lasted(0, 2)):

@@ -43,6 +43,7 @@ class Play:
         self.namespace, self.pod_name = name.replace("_", "-"), "p"
         self.directory = batch.work / "scenarios" / self.namespace
         self.names, self.notes, self.meanwhile = [], {}, None
+        self.spec = {}
         self.arrived = threading.Event()
 
     def run(self, function):
@@ -94,7 +95,8 @@ class Play:
     def pod(self, *containers, keep=True, metadata=None, **members):
         """Unless `keep` is false, a finalizer keeps its last status."""
         metadata = {"labels": {"app": "p"}, "finalizers": ["twin.test/keep"] if keep else [], **(metadata or {})}
-        self.create("Pod", self.pod_name, metadata, spec=self.pod_spec(*containers, **members))
+        self.spec = self.pod_spec(*containers, **members)
+        self.create("Pod", self.pod_name, metadata, spec=self.spec)
 
     def static_pod(self, *containers, **members):
         """Writes its manifest, or removes that if there are no containers."""
