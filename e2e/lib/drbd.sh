@@ -164,7 +164,8 @@ rows_forget() {
 # image_has NODE TEXT: that node has retained one image, with the text in it. Deletes it.
 image_has() {
     wait_equal "$PATIENCE" ImageRetained mirrored reason
-    on "$1" vm "grep -qa $2 /var/lib/katena/storage/*.retained && rm /var/lib/katena/storage/*.retained"
+    on "$1" vm "grep -qa $2 /var/lib/katena/storage/*.retained" || fail "node$1 has retained no image with $2"
+    on "$1" vm "rm /var/lib/katena/storage/*.retained"
 }
 
 # ---- faults. Each begins and ends with both replicas in sync, and checks the rows ----
@@ -355,7 +356,7 @@ outdated_disk_returns_alone() {
     cp acknowledged mirrored-rows
     echo drive_del data >"machine$1/monitor.in"
     on "$1" vm_wait 'drbdsetup events2 all --now | grep " disk:Diskless"'
-    on "$active" vm 'echo only-on-the-working-disk | dd of="$(echo /dev/drbd[0-9]*)" bs=4096 seek=60000 conv=sync oflag=direct'
+    on "$active" vm 'echo only-on-the-working-disk | dd of="$(echo /dev/drbd[0-9]*)" bs=4096 seek=60000 conv=sync,fsync oflag=direct'
     for i in 2 3; do power_cut $i; done
     rows_forget "$active" mirrored-rows
     power_on "$1"
