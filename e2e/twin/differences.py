@@ -121,7 +121,7 @@ def own_restart_policy_outlasts_sandbox(c):
     """
     for name, policy in c.own_policies().items() if c.has_new_sandbox() else ():
         log = c.kubernetes[f"{name} log"]
-        if policy == "Never" and c.runs(name) and c.starts(name) == c.katena[f"{name} log"].split(", ").count("start") + 1 > 1:
+        if policy == "Never" and c.runs(name) and c.starts(name) > 1 and c.katena[f"{name} log"].split(", ").count("start") == c.starts(name) - 1:
             c.view, c.is_last = c.katena | {f"{name} log": log.rpartition(", start")[0]}, True
         if policy == "OnFailure" and c.spec["restartPolicy"] == "Never" and c.kubernetes["pod"] == "Succeeded" and log.endswith("TERM"):
             c.view, c.is_last = c.katena | {f"{name} log": log, "pod": "Failed", "running": ""}, True
