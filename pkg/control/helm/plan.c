@@ -322,10 +322,19 @@ int64_t helm_timeout_us(const json_t *chart)
     return us > TIMEOUT_US ? us : TIMEOUT_US;
 }
 
-bool helm_is_deployed(const struct helm_plan *plan, const json_t *revision)
+bool helm_is_deployed(const struct helm_plan *plan, const json_t *history)
 {
-    return !strcmp(json_str_or_empty(revision, "status"), "deployed") &&
-           !strcmp(json_str_or_empty(revision, "description"), plan->description);
+    size_t i = json_array_size(history);
+    const json_t *last = json_array_get(history, i - 1);
+    const char *description = json_str_or_empty(last, "description");
+    while (i--) {
+        const json_t *earlier = json_array_get(history, i);
+        mem_auto char *rollback =
+            mem_printf("Rollback to %lld", (long long)json_int_or(0, earlier, "revision"));
+        if (!strcmp(description, rollback))
+            description = json_str_or_empty(earlier, "description");
+    }
+    return !strcmp(json_str_or_empty(last, "status"), "deployed") && !strcmp(description, plan->description);
 }
 
 /* Helm also calls a release failed when it was ended in the middle, as by a restart of the node. That is no

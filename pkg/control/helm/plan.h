@@ -44,9 +44,9 @@ int64_t helm_step_us(const json_t *chart);
 /* How long one step of Helm may take: that, and at least the default. */
 int64_t helm_timeout_us(const json_t *chart);
 
-/* Whether the latest revision, an entry of `helm history` or NULL, is the result of this plan. Another
- * upgrade could then only do harm, because a chart may draw new passwords each time. */
-bool helm_is_deployed(const struct helm_plan *plan, const json_t *revision);
+/* Whether the latest revision in the output of `helm history`, which may be NULL, is the result of this plan,
+ * or a rollback to that. */
+bool helm_is_deployed(const struct helm_plan *plan, const json_t *history);
 
 enum helm_repair { HELM_GO_ON, HELM_UNINSTALL, HELM_ROLL_BACK, HELM_LEAVE };
 /* What comes first for a release in this state ("deployed", "failed", …; "": there is none). */

@@ -13,7 +13,7 @@
 
 #include <sys/stat.h>
 
-#define RUNS_MAX 4 /* history, repository, repair, upgrade */
+#define RUNS_MAX 5 /* history, rollback, repository, repair, upgrade */
 
 struct release {
     const char *program, *dir, *name;
@@ -73,7 +73,7 @@ static int uninstall(const struct release *r)
 static int read_history(const struct release *r, json_t **out)
 {
     buf_auto struct buf text = BUF_INIT;
-    int rc = run(r, json_pack("[ssss]", "history", "--max=1", "--output=json", r->name), &text);
+    int rc = run(r, json_pack("[ssss]", "history", "--max=10", "--output=json", r->name), &text);
     if (rc)
         return strstr(r->err->message, "release: not found") ? 0 : rc;
     *out = json_parse(buf_str(&text), text.len, NULL);
@@ -118,12 +118,20 @@ static int prepare_chart(const struct release *r, const struct helm_plan *plan)
     return rc;
 }
 
+/* Creates the objects that are missing, as an upgrade would. But it does not render the chart, which may draw
+ * new passwords each time. */
+static int apply_again(const struct release *r, const json_t *revision)
+{
+    mem_auto char *number = mem_printf("%lld", (long long)json_int_or(0, revision, "revision"));
+    return run(r, json_pack("[ssss]", "rollback", "--no-hooks", r->name, number), NULL);
+}
+
 static int install(const struct release *r, const struct helm_plan *plan)
 {
     json_auto_t *history = NULL;
     int rc = read_history(r, &history);
-    const json_t *last = json_array_get(history, 0);
-    if (rc || helm_is_deployed(plan, last))
+    const json_t *last = json_array_get(history, json_array_size(history) - 1);
+    if (rc || (helm_is_deployed(plan, history) && !apply_again(r, last)))
         return rc;
     return prepare_chart(r, plan) ?: repair(r, last) ?: run(r, json_copy(plan->arguments), NULL);
 }

@@ -10,8 +10,8 @@
 /* One run is ended after so many of the chart's timeouts: for hooks before, the objects, and hooks after. */
 #define HELM_STEPS 3
 
-/* Installs or upgrades the release of a chart, unless it is the result of the plan already; without a plan,
- * uninstalls it. It is broken off when cancel_fd can be read. */
+/* Installs or upgrades the release of a chart; without a plan, uninstalls it. It is broken off when cancel_fd
+ * can be read. */
 int helm_release(const char *program, const struct helm_input *in, const struct helm_plan *plan,
                  int cancel_fd, struct err *err);
 

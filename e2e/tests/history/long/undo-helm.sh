@@ -89,13 +89,21 @@ spec: {chartContent: $(tar cz chart | base64 -w0), set: {color: blue}}
 YAML
 wait_equal 120 "blue kept" state
 k wait --for=condition=Ready helmchart/notes --timeout=120s
-password=$(k get secret notes -o 'jsonpath={.data.password}') before=$(revisions)
+password=$(k get secret notes -o 'jsonpath={.data.password}')
 k delete helmchart notes
 undo
 k wait --for=condition=Ready helmchart/notes --timeout=120s
 wait_equal 120 "blue kept" state
 check_equal "$(k get secret notes -o 'jsonpath={.data.password}')" "$password"
-check_equal "$(revisions)" "$before"
+
+echo "one that finds only a part of its release creates the rest, and keeps the password too"
+k get helmchart notes -o json | jq '{apiVersion, kind, metadata: {name: "notes"}, spec}' >chart.json
+k patch helmchart notes --type merge -p '{"metadata": {"finalizers": null}}'
+k delete helmchart/notes configmap/notes
+k create -f chart.json
+k wait --for=condition=Ready helmchart/notes --timeout=120s
+k get configmap notes
+check_equal "$(k get secret notes -o 'jsonpath={.data.password}')" "$password"
 
 echo "so does the claim that other values have renamed"
 k patch helmchart notes --type merge -p '{"spec": {"set": {"claim": "other"}}}'

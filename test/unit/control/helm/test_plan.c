@@ -68,8 +68,16 @@ static bool is_deployed(const char *status, const char *spec, const char *color,
         helm_plan_make(&now, &(struct helm_input){.chart = second, .get = get_secret, .arg = second_secret},
                        &err),
         0);
-    json_auto_t *revision = jq("{'status':'%s','description':'%s'}", status, before.description);
-    bool deployed = helm_is_deployed(&now, revision);
+    json_auto_t *plain = jq("[{'revision':1,'status':'%s','description':'%s'}]", status, before.description);
+    json_auto_t *rolled_back =
+        jq("[{'revision':1,'description':'%s'},{'revision':2,'description':'Rollback to 1'},"
+           "{'revision':3,'description':'Upgrade complete'},"
+           "{'revision':4,'status':'%s','description':'Rollback to 2'}]",
+           before.description, status);
+    bool deployed = helm_is_deployed(&now, plain);
+    assert_int_equal(helm_is_deployed(&now, rolled_back), deployed);
+    json_set_str(json_array_get(rolled_back, 3), "description", "Rollback to 3");
+    assert_false(helm_is_deployed(&now, rolled_back));
     assert_false(helm_is_deployed(&now, NULL));
     helm_plan_free(&before);
     helm_plan_free(&now);
