@@ -38,7 +38,7 @@ static void test_request_survives_the_way(void **state)
         if (join_request_decode(&back, text.data, text.len, &err))
             fail_msg("%s", err.message);
         assert_int_equal(back.has_bls, bls);
-        assert_int_equal(strstr(buf_str(&text), "bls") != NULL, bls);
+        assert_int_equal(strstr(buf_str(&text), "\"bls\":") != NULL, bls);
     }
     assert_memory_equal(&back.bls, &request.bls, sizeof(back.bls));
     assert_string_equal(back.name, "node-b");
