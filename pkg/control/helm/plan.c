@@ -322,10 +322,23 @@ int64_t helm_timeout_us(const json_t *chart)
     return us > TIMEOUT_US ? us : TIMEOUT_US;
 }
 
-bool helm_is_deployed(const struct helm_plan *plan, const json_t *history)
+static bool is_unfinished_rollback(const json_t *revision)
+{
+    const char *state = json_str_or_empty(revision, "status");
+    const bool is_rollback =
+        !strncmp(json_str_or_empty(revision, "description"), "Rollback ", strlen("Rollback "));
+    return is_rollback && (!strcmp(state, "failed") || !strcmp(state, "pending-rollback"));
+}
+
+int64_t helm_matching_revision(const struct helm_plan *plan, const json_t *history)
 {
     size_t i = json_array_size(history);
+    while (i && is_unfinished_rollback(json_array_get(history, i - 1)))
+        i--;
     const json_t *last = json_array_get(history, i - 1);
+    const char *state = json_str_or_empty(last, "status");
+    if (strcmp(state, "deployed") != 0 && strcmp(state, "superseded") != 0)
+        return 0;
     const char *description = json_str_or_empty(last, "description");
     while (i--) {
         const json_t *earlier = json_array_get(history, i);
@@ -334,7 +347,7 @@ bool helm_is_deployed(const struct helm_plan *plan, const json_t *history)
         if (!strcmp(description, rollback))
             description = json_str_or_empty(earlier, "description");
     }
-    return !strcmp(json_str_or_empty(last, "status"), "deployed") && !strcmp(description, plan->description);
+    return strcmp(description, plan->description) ? 0 : json_int_or(0, last, "revision");
 }
 
 /* Helm also calls a release failed when it was ended in the middle, as by a restart of the node. That is no

@@ -44,9 +44,10 @@ int64_t helm_step_us(const json_t *chart);
 /* How long one step of Helm may take: that, and at least the default. */
 int64_t helm_timeout_us(const json_t *chart);
 
-/* Whether the latest revision in the output of `helm history`, which may be NULL, is the result of this plan,
- * or a rollback to that. */
-bool helm_is_deployed(const struct helm_plan *plan, const json_t *history);
+/* The number of the latest revision in the output of `helm history`, which may be NULL, if it is the result
+ * of this plan or a rollback to that; otherwise 0. Rollbacks that have failed or were interrupted do not
+ * count. */
+int64_t helm_matching_revision(const struct helm_plan *plan, const json_t *history);
 
 enum helm_repair { HELM_GO_ON, HELM_UNINSTALL, HELM_ROLL_BACK, HELM_LEAVE };
 /* What comes first for a release in this state ("deployed", "failed", …; "": there is none). */

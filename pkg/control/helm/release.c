@@ -13,7 +13,7 @@
 
 #include <sys/stat.h>
 
-#define RUNS_MAX 5 /* history, rollback, repository, repair, upgrade */
+#define RUNS_MAX 4 /* history, repository, repair, upgrade */
 
 struct release {
     const char *program, *dir, *name;
@@ -120,9 +120,9 @@ static int prepare_chart(const struct release *r, const struct helm_plan *plan)
 
 /* Creates the objects that are missing, as an upgrade would. But it does not render the chart, which may draw
  * new passwords each time. */
-static int apply_again(const struct release *r, const json_t *revision)
+static int apply_again(const struct release *r, int64_t revision)
 {
-    mem_auto char *number = mem_printf("%lld", (long long)json_int_or(0, revision, "revision"));
+    mem_auto char *number = mem_printf("%lld", (long long)revision);
     return run(r, json_pack("[ssss]", "rollback", "--no-hooks", r->name, number), NULL);
 }
 
@@ -130,9 +130,12 @@ static int install(const struct release *r, const struct helm_plan *plan)
 {
     json_auto_t *history = NULL;
     int rc = read_history(r, &history);
-    const json_t *last = json_array_get(history, json_array_size(history) - 1);
-    if (rc || (helm_is_deployed(plan, history) && !apply_again(r, last)))
+    if (rc)
         return rc;
+    const int64_t matching = helm_matching_revision(plan, history);
+    if (matching)
+        return apply_again(r, matching);
+    const json_t *last = json_array_get(history, json_array_size(history) - 1);
     return prepare_chart(r, plan) ?: repair(r, last) ?: run(r, json_copy(plan->arguments), NULL);
 }
 

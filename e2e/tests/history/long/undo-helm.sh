@@ -96,11 +96,16 @@ k wait --for=condition=Ready helmchart/notes --timeout=120s
 wait_equal 120 "blue kept" state
 check_equal "$(k get secret notes -o 'jsonpath={.data.password}')" "$password"
 
-echo "one that finds only a part of its release creates the rest, and keeps the password too"
+echo "one that finds only a part of its release creates the rest, and keeps the password too, even if its first try fails"
 k get helmchart notes -o json | jq '{apiVersion, kind, metadata: {name: "notes"}, spec}' >chart.json
 k patch helmchart notes --type merge -p '{"metadata": {"finalizers": null}}'
 k delete helmchart/notes configmap/notes
+k create quota none --hard=configmaps=0
+k wait --for='jsonpath={.status.hard.configmaps}=0' quota/none --timeout=60s
 k create -f chart.json
+k wait --for=condition=Failed helmchart/notes --timeout=120s
+check_contains "$(field helmchart/notes '{.status.conditions[*].message}')" "exceeded quota"
+k delete quota none
 k wait --for=condition=Ready helmchart/notes --timeout=120s
 k get configmap notes
 check_equal "$(k get secret notes -o 'jsonpath={.data.password}')" "$password"

@@ -74,11 +74,18 @@ static bool is_deployed(const char *status, const char *spec, const char *color,
            "{'revision':3,'description':'Upgrade complete'},"
            "{'revision':4,'status':'%s','description':'Rollback to 2'}]",
            before.description, status);
-    bool deployed = helm_is_deployed(&now, plain);
-    assert_int_equal(helm_is_deployed(&now, rolled_back), deployed);
+    json_auto_t *retried = jq("[{'revision':1,'status':'superseded','description':'%s'},"
+                              "{'revision':2,'status':'failed','description':'Rollback r failed: refused'},"
+                              "{'revision':3,'status':'pending-rollback','description':'Rollback to 1'}]",
+                              before.description);
+    bool deployed = helm_matching_revision(&now, plain) == 1;
+    assert_int_equal(helm_matching_revision(&now, rolled_back), deployed ? 4 : 0);
+    assert_int_equal(helm_matching_revision(&before, retried), 1);
+    json_set_str(json_array_get(retried, 1), "description", "Upgrade r failed: refused");
+    assert_int_equal(helm_matching_revision(&before, retried), 0);
     json_set_str(json_array_get(rolled_back, 3), "description", "Rollback to 3");
-    assert_false(helm_is_deployed(&now, rolled_back));
-    assert_false(helm_is_deployed(&now, NULL));
+    assert_int_equal(helm_matching_revision(&now, rolled_back), 0);
+    assert_int_equal(helm_matching_revision(&now, NULL), 0);
     helm_plan_free(&before);
     helm_plan_free(&now);
     return deployed;
