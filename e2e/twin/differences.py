@@ -114,6 +114,14 @@ def pod_without_sandbox_fails(c):
         c.is_last = True
 
 
+def phase_with_own_policies(c):
+    """After the loss of a sandbox, if the containers with their own Never stay terminated."""
+    names = [one["name"] for one in c.spec["containers"]]
+    if any(c.own_policies().get(name) != "Never" and not c.kubernetes[f"{name} state"].startswith("terminated") for name in names):
+        return c.kubernetes["pod"]
+    return "Succeeded" if all(c.katena.get(f"{name} state", "").startswith("terminated Completed") for name in names) else "Failed"
+
+
 @deliberate
 def own_restart_policy_outlasts_sandbox(c):
     """When the sandbox is lost, Kubernetes goes by the pod's policy. It starts a container with Never again, and takes the exit
@@ -122,7 +130,7 @@ def own_restart_policy_outlasts_sandbox(c):
     for name, policy in c.own_policies().items() if c.has_new_sandbox() else ():
         log = c.kubernetes[f"{name} log"]
         if policy == "Never" and c.runs(name) and c.starts(name) > 1 and c.katena[f"{name} log"].split(", ").count("start") == c.starts(name) - 1:
-            c.view, c.is_last = c.katena | {f"{name} log": log.rpartition(", start")[0]}, True
+            c.view, c.is_last = c.katena | {f"{name} log": log.rpartition(", start")[0], "pod": phase_with_own_policies(c)}, True
         if policy == "OnFailure" and c.spec["restartPolicy"] == "Never" and c.kubernetes["pod"] == "Succeeded" and log.endswith("TERM"):
             c.view, c.is_last = c.katena | {f"{name} log": log, "pod": "Failed", "running": ""}, True
 
