@@ -136,6 +136,8 @@ struct tx {
     bool pruned;            /* decoded from its prefix alone: contents and intent are absent */
     bool trusted;           /* signed by this process itself, or checked: its signature needs no check */
     enum tx_staging staged; /* not encoded */
+    bool is_replay;         /* not encoded: it is submitted for a replay, and not for a client */
+    uint64_t sent_height;   /* not encoded: its origin had this block when it forwarded it; 0: not given */
     struct tx_private *private_;
 };
 

@@ -142,6 +142,7 @@ void consensus_free(struct consensus *c)
     free(c->nodes);
     pending_free(c->pending);
     pending_free(c->contact.deferred);
+    free(c->unblocking);
     rbac_policy_release(c->policy);
     free(c->registry);
     free(c->places);

@@ -5,8 +5,10 @@
 #include "consensus/consensus_internal.h"
 
 #include "base/mem.h"
+#include "validator/program.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #define NOT_REGISTERED "this node is no longer a validator of the chain"
 
@@ -62,6 +64,30 @@ static void passed_return(struct consensus *c, uint32_t from, const struct messa
     out_send(c, passed->origin, reject);
 }
 
+/* ---- late copies ---- */
+
+struct unblocking *forward_unblocking(struct consensus *c)
+{
+    if (!c->unblocking && !c->alone)
+        c->unblocking = unblocking_new(c->head.height);
+    return c->unblocking;
+}
+
+/* The final block is on the producer's chain too, and this node reports no rejection that an earlier state
+ * has caused. A replay gets no height, since its batch has to stay in one block. */
+static uint64_t sent_height_of(const struct consensus *c, const struct tx *tx)
+{
+    if (!tx->staged || tx->is_replay || c->level < PROGRAM_LEVEL_SENT_HEIGHT)
+        return 0;
+    return stage_is_waived(c) ? c->head.height : c->final_height;
+}
+
+static void send_again(struct consensus *c, struct pending_item *item)
+{
+    item->sent_to = 0;
+    c->forward_due = true;
+}
+
 /* ---- handing over ---- */
 
 static bool is_forwarded(const struct consensus *c)
@@ -82,6 +108,8 @@ static bool forward_item(struct consensus *c, struct pending_item *item)
     if (item->sent_to == c->producer + 1 || item->from == c->producer + 1)
         return false;
     item->sent_to = c->producer + 1;
+    if (!item->from)
+        item->tx->sent_height = sent_height_of(c, item->tx);
     return true;
 }
 
@@ -198,6 +226,7 @@ static bool receive_tx(struct consensus *c, uint32_t from, struct tx **taken, bo
     if (same) {
         if (same->from && from_origin)
             same->from = from + 1;
+        same->tx->sent_height = MAX(same->tx->sent_height, tx->sent_height);
         return false;
     }
     if (c->chain_ops->place_of_tx(c->store, tx->id, &height, &index, NULL) == 0)
@@ -237,10 +266,8 @@ void receive_again(struct consensus *c, uint32_t from, const struct message *mes
 {
     for (size_t i = 0; i < message->hash_count; i++) {
         struct pending_item *item = pending_find(c->pending, message->hashes[i]);
-        if (!item || item->sent_to != from + 1 || is_handed_on(c, item))
-            continue;
-        item->sent_to = 0;
-        c->forward_due = true;
+        if (item && item->sent_to == from + 1 && !is_handed_on(c, item))
+            send_again(c, item);
     }
 }
 
@@ -273,7 +300,11 @@ void pending_refuse(struct consensus *c)
 
 static void reject_now(struct consensus *c, const uint8_t tx_id[TX_ID_SIZE], int code, const char *text)
 {
-    struct pending_item item;
+    struct pending_item item, *waiting = pending_find(c->pending, tx_id);
+    if (waiting && !waiting->from && !strcmp(text, UNBLOCKING_SEND_AGAIN)) {
+        send_again(c, waiting);
+        return;
+    }
     if (!pending_remove(c->pending, tx_id, &item))
         return;
     if (code == ERR_UNAVAILABLE && !strcmp(text, CONSENSUS_UNCONFIRMED) && contact_defer(c, &item))
@@ -326,8 +357,7 @@ void receive_reject(struct consensus *c, uint32_t from, struct message *message)
         return;
     /* A producer that lags refuses what holds, and what the one before it may be including. */
     if (is_built_above(c, item->tx, message->height) || is_outdated(c, item->tx, message)) {
-        item->sent_to = 0;
-        c->forward_due = true;
+        send_again(c, item);
         return;
     }
     if (!flight_is_rewind(c) && chain_has(c, message->height, message->hash)) {

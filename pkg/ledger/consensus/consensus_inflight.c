@@ -118,6 +118,7 @@ static void item_put_back(struct consensus *c, const struct block *block, struct
                                            .token = item->token,
                                            .from = item->from,
                                            .since_us = c->now_us};
+        again.tx->sent_height = item->sent_height;
         item->tx = NULL;
         pending_put_back(c->pending, &again, 1);
     } else if (item->from == 0 && same->from == 0) {
@@ -203,6 +204,8 @@ static int rewound(struct consensus *c, struct err *err)
     c->policy = rbac_policy_load(c->ops, snapshot);
     c->ops->snapshot_end(snapshot);
     registry_reload(c);
+    free(c->unblocking);
+    c->unblocking = NULL;
     c->head_stale = true;
     sync_rewound(c);
     return 0;
@@ -290,6 +293,10 @@ static void block_landed(struct consensus *c, struct flight *f)
 {
     const struct block *block = f->persist.block;
     bool was_alone = c->alone;
+    struct unblocking *unblocking = forward_unblocking(c);
+    if (unblocking)
+        unblocking_note(unblocking, f->persist.state.changes, f->persist.state.change_count,
+                        block->header.height);
     c->head = block->header;
     c->state_hash = *f->persist.state.hash;
     struct rbac_policy *policy = rbac_policy_retain(validator_policy(f->validator));

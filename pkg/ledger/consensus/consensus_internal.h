@@ -353,6 +353,7 @@ struct consensus {
     bool forward_due;
     struct passed passed[PASSED_MAX]; /* a ring: the newest transactions that were not kept here */
     size_t passed_count, passed_next;
+    struct unblocking *unblocking; /* see forward_unblocking */
     uint64_t made_slot;
     uint32_t made_number;
     uint64_t ahead_slot; /* the latest slot of a block of ours, and its greatest number there */
@@ -630,6 +631,9 @@ void pending_refuse(struct consensus *c);
 /* Defers all that asks to be staged, or answers it with CONSENSUS_UNCONFIRMED. */
 void pending_refuse_staged(struct consensus *c);
 void held_release(struct consensus *c);
+/* The changes of the recent blocks up to the head, for the check of late copies; NULL on a node that has
+ * always been alone. */
+struct unblocking *forward_unblocking(struct consensus *c);
 
 /* ---- consensus_votes.c ---- */
 

@@ -341,6 +341,7 @@ int produce(struct consensus *c, struct err *err)
     stage_take(c, c->head.hash);
     struct factory_place place = place_next(c);
     place.stages = !c->alone && stage_is_possible(c);
+    place.unblocking = forward_unblocking(c);
     if (!c->alone && !place.stages && !stage_is_waived(c))
         pending_refuse_staged(c);
     struct flight *f = flight_begin(c, place.time_us);

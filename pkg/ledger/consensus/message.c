@@ -95,6 +95,17 @@ static void put_staged(struct buf *out, const struct message *m)
         buf_append(out, bits, (m->tx_count + 7) / 8);
 }
 
+/* After those bits, a height for each of their transactions; nothing if all are 0. */
+static void put_sent_heights(struct buf *out, const struct message *m)
+{
+    bool any = false;
+    for (size_t i = 0; i < m->tx_count; i++)
+        any |= m->txs[i]->staged && m->txs[i]->sent_height;
+    for (size_t i = 0; any && i < m->tx_count; i++)
+        if (m->txs[i]->staged)
+            wire_put_u64(out, m->txs[i]->sent_height);
+}
+
 static void put_txs(struct buf *out, const struct message *m)
 {
     wire_put_u16(out, (uint16_t)m->tx_count);
@@ -103,6 +114,7 @@ static void put_txs(struct buf *out, const struct message *m)
         buf_append(out, m->txs[i]->encoded, m->txs[i]->encoded_len);
     }
     put_staged(out, m);
+    put_sent_heights(out, m);
 }
 
 static void put_share(struct buf *out, const struct vote_share *share)
@@ -192,6 +204,16 @@ static bool get_staged(struct wire_reader *in, struct message *m)
     return any;
 }
 
+static bool get_sent_heights(struct wire_reader *in, struct message *m)
+{
+    bool any = false;
+    for (size_t i = 0; i < m->tx_count; i++) {
+        m->txs[i]->sent_height = m->txs[i]->staged ? wire_get_u64(in) : 0;
+        any |= m->txs[i]->sent_height != 0;
+    }
+    return any;
+}
+
 static bool get_txs(struct wire_reader *in, struct message *m, struct err *err)
 {
     size_t count = wire_get_u16(in);
@@ -204,7 +226,7 @@ static bool get_txs(struct wire_reader *in, struct message *m, struct err *err)
         if (!bytes || tx_decode(&m->txs[m->tx_count], bytes, len, err) != 0)
             return false;
     }
-    return !wire_left(in) || get_staged(in, m);
+    return !wire_left(in) || (get_staged(in, m) && (!wire_left(in) || get_sent_heights(in, m)));
 }
 
 static bool get_rest_block(struct wire_reader *in, struct message *m, struct err *err)

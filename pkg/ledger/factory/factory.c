@@ -12,6 +12,9 @@
 struct build {
     struct factory_batch *batch;
     struct validator *v;
+    struct state_view *view;
+    struct unblocking *unblocking;
+    uint64_t height;
     struct tx **txs; /* those that still may be included, in order */
     size_t count;
     struct bytemap items; /* id -> index in the batch */
@@ -37,9 +40,16 @@ static void build_begin(struct build *b, const struct pending_item *taken, size_
         item->from = taken[i].from;
         item->tx = b->txs[i] = taken[i].tx;
         item->staged = item->tx->staged;
+        item->sent_height = item->tx->sent_height;
         memcpy(item->tx_id, item->tx->id, TX_ID_SIZE);
         bytemap_set(&b->items, item->tx_id, TX_ID_SIZE, (uint32_t)i);
     }
+}
+
+static bool is_late_copy(const struct build *b, const struct factory_item *item)
+{
+    return b->unblocking && item->from && item->sent_height &&
+           unblocking_concerns(b->unblocking, item->tx, b->view);
 }
 
 /* Checks and applies in order; what does not hold is left out. Returns 0 or an error of the store. */
@@ -55,6 +65,8 @@ static int pass(struct build *b, bool *some_rejected, struct err *err)
         struct factory_item *item = item_of(b, tx);
         if (rc && !validator_is_verdict(rc))
             return err_set(err, rc, "%s", verdict.message);
+        if (!rc && is_late_copy(b, item))
+            rc = err_set(&verdict, ERR_UNAVAILABLE, UNBLOCKING_SEND_AGAIN);
         if (rc) {
             *some_rejected = true;
             item->code = rc;
@@ -64,6 +76,9 @@ static int pass(struct build *b, bool *some_rejected, struct err *err)
         rc = validator_apply(b->v, tx, err);
         if (rc)
             return rc;
+        if (b->unblocking)
+            unblocking_note(b->unblocking, state_view_changes(b->view) + outputs, tx->output_count,
+                            b->height);
         item->first_output = outputs;
         outputs += (uint32_t)tx->output_count;
         b->txs[kept++] = tx;
@@ -100,20 +115,20 @@ static int choose_flags(struct build *b, const struct factory_place *place, stru
     return rc;
 }
 
-static void seal(struct build *b, struct state_view *view, const struct block_header *parent,
-                 const struct factory_place *place, const uint8_t secret_key[64])
+static void seal(struct build *b, const struct block_header *parent, const struct factory_place *place,
+                 const uint8_t secret_key[64])
 {
     for (size_t i = 0; i < b->count; i++)
         item_of(b, b->txs[i])->tx = NULL;
     struct block *block = block_new(b->txs, b->count);
     b->txs = NULL;
-    block->header.height = parent->height + 1;
+    block->header.height = b->height;
     memcpy(block->header.parent, parent->hash, HASH_SIZE);
     block->header.time_us = place->time_us;
     block->header.slot = place->slot;
     block->header.number = place->number;
     block->header.flags = b->flags;
-    state_view_digest(view, block->header.state_digest);
+    state_view_digest(b->view, block->header.state_digest);
     block_seal(block, secret_key);
     b->batch->block = block;
 }
@@ -125,7 +140,8 @@ int factory_build(struct factory_batch *batch, struct pending *pending, struct v
     *batch = (struct factory_batch){0};
     mem_auto struct pending_item *taken = NULL;
     size_t count = pending_take(pending, BLOCK_OUTPUTS_MAX, FACTORY_BYTES_MAX, &taken);
-    struct build b = {.batch = batch, .v = v};
+    struct build b = {
+        .batch = batch, .v = v, .view = view, .unblocking = place->unblocking, .height = parent->height + 1};
     build_begin(&b, taken, count);
     int rc = choose(&b, err) ?: choose_flags(&b, place, err);
     if (rc) {
@@ -134,7 +150,7 @@ int factory_build(struct factory_batch *batch, struct pending *pending, struct v
             batch->items[i].tx = NULL;
         factory_batch_free(batch);
     } else if (b.count) {
-        seal(&b, view, parent, place, secret_key);
+        seal(&b, parent, place, secret_key);
     }
     free(b.txs);
     bytemap_free(&b.items);

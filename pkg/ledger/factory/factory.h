@@ -8,6 +8,7 @@
 #define KATENA_FACTORY_FACTORY_H
 
 #include "chain/block.h"
+#include "factory/unblocking.h"
 #include "pending/pending.h"
 #include "validator/validator.h"
 
@@ -23,6 +24,7 @@ struct factory_item {
     char *message;         /* of a rejection; owned */
     uint32_t first_output; /* of an included one: the index of its first output in the block */
     enum tx_staging staged;
+    uint64_t sent_height; /* as in struct tx */
 };
 
 struct factory_batch {
@@ -38,6 +40,9 @@ struct factory_place {
     uint32_t number;
     bool majority; /* the block gets BLOCK_MAJORITY, if the chain allows that */
     bool stages;   /* and BLOCK_STAGED, if it has a transaction that asks for that */
+    /* Late copies from other nodes are rejected by it, and the block's changes are added to it. May be NULL.
+     */
+    struct unblocking *unblocking;
 };
 
 /* Builds a block on parent out of pending. v is fresh, its view begun at the place's time. Afterwards

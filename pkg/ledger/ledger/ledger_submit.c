@@ -21,6 +21,7 @@ void ledger_submit_again(struct ledger *ledger, const struct ledger_again *list,
     struct work *first = NULL, **last = &first;
     for (size_t i = 0; i < count; i++) {
         struct work *work = submission_new(list[i].tx, done, list[i].arg);
+        work->tx->is_replay = true;
         work->again = work->tx->batch.count != 0;         /* what is not signed yet was in no block */
         if (work->tx->trusted && work->tx->batch.count) { /* it comes back in another's block */
             struct tx_batch batch;

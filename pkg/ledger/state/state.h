@@ -77,6 +77,9 @@ int state_view_apply(struct state_view *view, const struct tx *tx, struct err *e
 /* How many outputs have been applied since state_view_begin: the index of the next one. */
 uint32_t state_view_outputs(const struct state_view *view);
 
+/* One change for each of those outputs, valid until the next transaction is applied. */
+const struct state_change *state_view_changes(const struct state_view *view);
+
 /* The digest of the state hash as it is now. */
 void state_view_digest(const struct state_view *view, uint8_t out[HASH_SIZE]);
 

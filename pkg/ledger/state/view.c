@@ -285,6 +285,11 @@ uint32_t state_view_outputs(const struct state_view *view)
     return view->outputs;
 }
 
+const struct state_change *state_view_changes(const struct state_view *view)
+{
+    return view->changes;
+}
+
 void state_view_digest(const struct state_view *view, uint8_t out[HASH_SIZE])
 {
     lthash_digest(out, &view->hash);

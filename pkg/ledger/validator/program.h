@@ -37,7 +37,8 @@
 #define PROGRAM_LEVEL_MAJORITY 8 /* blocks may have BLOCK_MAJORITY, which the fork choice prefers */
 #define PROGRAM_LEVEL_STAGED 8   /* blocks may have BLOCK_STAGED, and rounds are fine (consensus/round.h) */
 #define PROGRAM_LEVEL_FINAL 9    /* with a quorum, the writes of all clients are staged */
-#define PROGRAM_LEVEL_DISTANCE 9 /* voters that are far from a quorum produce no blocks */
+#define PROGRAM_LEVEL_SENT_HEIGHT 9 /* forwarded transactions name the height at which they were sent */
+#define PROGRAM_LEVEL_DISTANCE 9    /* voters that are far from a quorum produce no blocks */
 #define PROGRAM_VERSION_MAX 32
 #define PROGRAM_KINDS_MAX 2048
 

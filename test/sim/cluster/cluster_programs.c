@@ -121,8 +121,9 @@ void cluster_programs_settled(struct cluster_world *w)
                          (uintmax_t)shown[i].height, cluster_short(shown[i].hash));
     for (uint32_t i = 0; is_guaranteed(w) && i < w->submission_count; i++) {
         const struct cluster_submission *s = &w->submissions[i];
-        if (s->staged == TX_STAGED && s->code == ERR_STALE && cluster_has_tx(&w->nodes[0], s->tx_id))
-            cluster_fail(w, "a program's write has had a conflict, and is in the chain: %u", i);
+        bool was_rejected = s->code && s->code != ERR_UNAVAILABLE;
+        if (s->staged == TX_STAGED && was_rejected && cluster_has_tx(&w->nodes[0], s->tx_id))
+            cluster_fail(w, "a program's write was rejected, and is in the chain: %u", i);
     }
 }
 

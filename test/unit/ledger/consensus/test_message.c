@@ -109,6 +109,16 @@ static void test_transaction_and_block(void **state)
     bytes.data[bytes.len - 1] = 3; /* the bit of a second transaction */
     assert_int_equal(message_decode(&out, bytes.data, bytes.len, NULL), ERR_INVALID);
 
+    buf_clear(&bytes);
+    tx->sent_height = 7;
+    message_encode(&bytes, &message);
+    assert_int_equal(message_decode(&out, bytes.data, bytes.len, NULL), 0);
+    assert_int_equal(out.txs[0]->sent_height, 7);
+    message_free(&out);
+    assert_int_equal(message_decode(&out, bytes.data, bytes.len - 1, NULL), ERR_INVALID);
+    bytes.data[bytes.len - sizeof(uint64_t)] = 0; /* heights that are all 0 are left out */
+    assert_int_equal(message_decode(&out, bytes.data, bytes.len, NULL), ERR_INVALID);
+
     struct tx **txs = mem_calloc(1, sizeof(*txs));
     txs[0] = tx;
     struct block *block = block_new(txs, 1);
