@@ -121,7 +121,8 @@ void cluster_programs_settled(struct cluster_world *w)
                          (uintmax_t)shown[i].height, cluster_short(shown[i].hash));
     for (uint32_t i = 0; is_guaranteed(w) && i < w->submission_count; i++) {
         const struct cluster_submission *s = &w->submissions[i];
-        bool was_rejected = s->code && s->code != ERR_UNAVAILABLE;
+        /* Only a removed node answers with ERR_FORBIDDEN here, and its API turns that into 503 too. */
+        bool was_rejected = s->code && s->code != ERR_UNAVAILABLE && s->code != ERR_FORBIDDEN;
         if (s->staged == TX_STAGED && was_rejected && cluster_has_tx(&w->nodes[0], s->tx_id))
             cluster_fail(w, "a program's write was rejected, and is in the chain: %u", i);
     }
