@@ -175,6 +175,45 @@ static void test_what_is_shown_survives_a_crash(void **state)
     strike_everywhere(crash, restart);
 }
 
+/* Lets time pass while the votes of one node get lost. */
+static void run_without_votes_of(uint32_t index, int64_t duration_us)
+{
+    for (const int64_t end_us = c->now_us + duration_us; c->now_us < end_us;) {
+        cluster_run(c, CLUSTER_DELAY_US / 2);
+        size_t kept = 0;
+        for (size_t i = 0; i < c->message_count; i++) {
+            if (c->messages[i].from == index && *(const uint8_t *)c->messages[i].bytes == MESSAGE_VOTES)
+                free(c->messages[i].bytes);
+            else
+                c->messages[kept++] = c->messages[i];
+        }
+        c->message_count = kept;
+    }
+}
+
+/* Only the producer knows that its block is justified. The other votes for a rival next, which replaces that
+ * block on its disk. */
+static void test_a_voter_gets_a_justified_block_again_that_it_has_lost(void **state)
+{
+    (void)state;
+    cluster_begin_current(c, 2);
+    const uint32_t producer = cluster_producer(c), other = 1 - producer;
+    submit(producer, "justified", true);
+    run_without_votes_of(producer, 7 * SECOND_US);
+    for (int i = 0; i < 8; i++) {
+        mem_auto char *name = mem_printf("rival%d", i);
+        submit(other, name, true);
+        run_without_votes_of(producer, SECOND_US);
+    }
+    crash(other);
+    restart(other);
+    cluster_run(c, 20 * SECOND_US);
+    size_t token = submit(other, "later", true);
+    cluster_run(c, SECOND_US);
+    assert_int_equal(c->codes[token], 0);
+    assert_true(shows(other, "justified"));
+}
+
 static void test_a_producer_that_fails_to_apply_its_block_tries_again(void **state)
 {
     (void)state;
@@ -331,6 +370,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_teardown(test_one_of_two_rivals_succeeds, teardown),
     cmocka_unit_test_teardown(test_what_is_shown_survives_a_partition, teardown),
     cmocka_unit_test_teardown(test_what_is_shown_survives_a_crash, teardown),
+    cmocka_unit_test_teardown(test_a_voter_gets_a_justified_block_again_that_it_has_lost, teardown),
     cmocka_unit_test_teardown(test_a_producer_that_fails_to_apply_its_block_tries_again, teardown),
     cmocka_unit_test_teardown(test_a_minority_refuses_programs_and_serves_people, teardown),
     cmocka_unit_test_teardown(test_a_majority_by_the_witness_adopts_what_it_has_voted_for, teardown),
