@@ -282,6 +282,9 @@ void cluster_check_answer(struct cluster_world *w, const struct cluster_node *no
                      node->id);
     bool at_once = node->store.chain[answer->height].undo.len == 0; /* it was the whole set */
     at_once |= w->o.lost && consensus_quorum(node->core) == 1;      /* or is all that is left of it */
+    /* A staged block needs a quorum, and the others may still be joining. */
+    at_once |= node->store.chain[answer->height].block->header.flags & BLOCK_STAGED &&
+               consensus_quorum(node->core) == 1;
     bool may_lie = w->o.liars > 0 || w->o.mutation == MUTATE_FORGED_VOTES;
     if (w->failed || may_lie || at_once || !has_peer_that_keeps_up(w, node))
         return;
