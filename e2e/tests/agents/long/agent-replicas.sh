@@ -106,5 +106,10 @@ allow 4
 wait_equal 60 "$sums" sums_on 4
 net_node_start 2 --disable storage
 wait_equal 120 2 net_acting 1
-nk 1 delete statefulset/db pvc/data-db-0 --wait=false
+# Until node 1 has checked its mounted volumes after the return of node 2, it takes a deletion for that node's, and retains the data.
+record=$(net_dir 1)/mounted-volumes/$pv
+test -e "$record"
+nk 1 delete statefulset/db
+wait_for 120 test ! -e "$record"
+nk 1 delete pvc/data-db-0 --wait=false
 wait_for 180 has_nothing 4
