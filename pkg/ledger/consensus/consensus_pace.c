@@ -204,12 +204,20 @@ static uint64_t round_after_open(struct consensus *c)
                                       : 0; /* to disagree is worth one write in a round */
 }
 
+/* The validators for whose block the next vote is. A justified staged block may lie beside the head's chain.
+ */
+static uint32_t voting_set(const struct consensus *c)
+{
+    const struct fork_node *source = fork_choice_find(c->tree, finality_justified(c->finality)->block);
+    return source && fork_node_is_withheld(source) ? fork_node_block(source)->tag : c->head_set;
+}
+
 static uint64_t round_wanted(struct consensus *c)
 {
     uint64_t justified = finality_justified(c->finality)->round;
     uint64_t finalized = finality_finalized(c->finality)->round;
     bool is_open = c->pace.cast_in && c->voter.lock.target_round > justified &&
-                   c->pace.finalized == finalized && c->pace.set == c->head_set;
+                   c->pace.finalized == finalized && c->pace.set == voting_set(c);
     if (is_open)
         return round_after_open(c);
     return justified > finalized + 1 ? justified + 1 : round_of_head(c);
