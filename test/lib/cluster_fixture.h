@@ -250,6 +250,29 @@ static inline void cluster_run(struct cluster *c, int64_t duration_us)
     c->tx.now_us = c->now_us;
 }
 
+static inline enum message_type cluster_message_type(const struct cluster_message *m)
+{
+    return *(const uint8_t *)m->bytes;
+}
+
+/* Lets time pass while some messages get lost. `node` is handed to the function. */
+static inline void cluster_run_losing(struct cluster *c, int64_t duration_us,
+                                      bool (*is_lost)(const struct cluster_message *m, uint32_t node),
+                                      uint32_t node)
+{
+    for (const int64_t end_us = c->now_us + duration_us; c->now_us < end_us;) {
+        cluster_run(c, CLUSTER_DELAY_US / 2);
+        size_t kept = 0;
+        for (size_t i = 0; i < c->message_count; i++) {
+            if (is_lost(&c->messages[i], node))
+                free(c->messages[i].bytes);
+            else
+                c->messages[kept++] = c->messages[i];
+        }
+        c->message_count = kept;
+    }
+}
+
 /* Submits on a node, with or without more to follow at once; the returned token is the index of its answer.
  */
 static inline size_t cluster_submit_more(struct cluster *c, uint32_t index, struct tx *tx, bool more)

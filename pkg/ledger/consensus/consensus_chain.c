@@ -137,6 +137,8 @@ static struct fork_block stored_block(void *arg, uint64_t height)
 void tree_new(struct consensus *c, const struct fork_block *root)
 {
     c->tree = fork_choice_new(NODES_MAX, ATTESTATION_ROUNDS, root);
+    if (!c->chain.byzantine)
+        fork_choice_trust_releases(c->tree);
     fork_choice_use_store(c->tree,
                           &(struct fork_store){c, stored_height, stored_block, c->settings.resident_blocks});
 }

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* A longest run of blocks without a fork. The head is chosen among segments. */
 struct segment {
@@ -11,6 +12,7 @@ struct segment {
     /* Of the branch that begins with it, at the last choice: */
     uint32_t weight;
     uint64_t height_max;
+    uint64_t staged_max; /* the height of the newest staged block that is released; it may be an ancestor */
     bool majority;
     const struct segment *heavy; /* its best child */
 };
@@ -69,6 +71,7 @@ static struct fork_node *node_add(struct fork_choice *fc, const struct fork_bloc
         node->withheld = block->staged;
         parent->withheld = false;
         node->claim_height = parent->claim_height;
+        node->staged_height = block->staged ? node->block.height : parent->staged_height;
         parent->children++;
     }
     if (block->majority)
@@ -105,6 +108,11 @@ void fork_choice_free(struct fork_choice *fc)
     bytemap_free(&fc->by_hash);
     free(fc->latest);
     free(fc);
+}
+
+void fork_choice_trust_releases(struct fork_choice *fc)
+{
+    fc->trusts_releases = true;
 }
 
 static struct fork_node *find(const struct fork_choice *fc, const uint8_t hash[HASH_SIZE])
@@ -271,10 +279,17 @@ bool fork_choice_is_excluded(const struct fork_choice *fc, uint32_t validator)
     return fc->latest[validator].excluded;
 }
 
+static bool has_released(const struct segment *s)
+{
+    return s->staged_max >= s->first->block.height;
+}
+
 static bool is_better(const struct segment *a, const struct segment *b)
 {
     if (a->majority != b->majority)
         return a->majority;
+    if (has_released(a) != has_released(b))
+        return has_released(a);
     if (a->weight != b->weight)
         return a->weight > b->weight;
     if (a->height_max != b->height_max)
@@ -293,6 +308,7 @@ static void segments_weigh(struct fork_choice *fc, uint64_t round)
     for (struct segment *s = fc->segments; s < fc->segments + fc->segment_count; s++) {
         const struct fork_node *last = last_released(s);
         *s = (struct segment){s->first, s->last, .height_max = last->block.height,
+                              .staged_max = fc->trusts_releases ? last->staged_height : 0,
                               .majority = last->claim_height >= s->first->block.height};
     }
     for (uint32_t v = 0; v < fc->validators; v++) {
@@ -309,8 +325,8 @@ static void segments_weigh(struct fork_choice *fc, uint64_t round)
         if (s->first->withheld)
             continue;
         parent->majority |= s->majority;
-        if (s->height_max > parent->height_max)
-            parent->height_max = s->height_max;
+        parent->height_max = MAX(parent->height_max, s->height_max);
+        parent->staged_max = MAX(parent->staged_max, s->staged_max);
         if (!parent->heavy || is_better(s, parent->heavy))
             parent->heavy = s;
     }

@@ -2,10 +2,11 @@
  * The fork choice rule: the block tree and the choice of its head (docs/internals/consensus.md).
  *
  * Starting at the last justified block, take at each fork the branch with a block that claims the majority.
- * If both have one or neither, take the one that the most distinct validators support, each by its latest
- * attestation if that is recent. Ties go to the longer chain, then to the block with the lower hash. Length
- * alone decides nothing: both sides of a partition produce blocks at the same rate, but the larger side has
- * more attesters (paper 000, propositions 4 and 5). Equivocators do not count.
+ * If both have one or neither, take the one with a staged block that is released, since a peer has seen that
+ * block final. If that decides nothing either, take the one that the most distinct validators support, each
+ * by its latest attestation if that is recent. Ties go to the longer chain, then to the block with the lower
+ * hash. Length alone decides nothing: both sides of a partition produce blocks at the same rate, but the
+ * larger side has more attesters (paper 000, propositions 4 and 5). Equivocators do not count.
  *
  * A staged block is *withheld* until it is released or gets a child: it is in the tree, so that votes for it
  * count, but it is never the head.
@@ -45,6 +46,9 @@ struct fork_node; /* a block in the tree; valid until it is dropped or evicted *
 struct fork_choice *fork_choice_new(uint32_t validators, uint32_t recent_rounds,
                                     const struct fork_block *root);
 void fork_choice_free(struct fork_choice *fc);
+
+/* Only after this do released blocks outrank attesters. A Byzantine validator can have any block released. */
+void fork_choice_trust_releases(struct fork_choice *fc);
 
 /* The stored chain. */
 struct fork_store {

@@ -11,6 +11,7 @@ struct fork_node {
     struct fork_node *parent; /* the nearest ancestor that is not evicted */
     struct fork_node *jump;   /* see jump_set */
     uint64_t claim_height;    /* see fork_node_claim_height */
+    uint64_t staged_height;   /* of the newest staged block up to it; 0 in one that was evicted */
     uint32_t depth;           /* steps by `parent` to the root */
     uint32_t segment;
     uint32_t children;
@@ -27,6 +28,7 @@ struct fork_choice {
     struct attestation *latest; /* by validator */
     uint32_t validators;
     uint32_t recent_rounds;
+    bool trusts_releases;
 
     struct fork_store store;
     uint64_t evicted_max; /* no higher block is evicted */

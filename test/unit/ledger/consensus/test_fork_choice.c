@@ -15,7 +15,9 @@ static void add(struct fork_choice *fc, char name, char parent)
 static struct fork_choice *tree_new(void)
 {
     struct fork_block root = {.hash = {'a'}, .height = 10, .time_us = 'a'};
-    return fork_choice_new(5, 3, &root);
+    struct fork_choice *fc = fork_choice_new(5, 3, &root);
+    fork_choice_trust_releases(fc);
+    return fc;
 }
 
 static const struct fork_node *node(const struct fork_choice *fc, char name)
@@ -67,6 +69,27 @@ static void more_validators_beat_a_longer_chain(void **state)
     attest(fc, 4, 1, 'd');
     assert_int_equal(head(fc, 1), 'e');
     fork_choice_free(fc);
+}
+
+static char head_after_a_release(struct fork_choice *fc)
+{
+    const struct fork_block staged = {.hash = {'s'}, .parent = {'b'}, .staged = true};
+    add(fc, 'b', 'a');
+    add(fc, 'c', 'a');
+    fork_choice_add(fc, &staged);
+    attest(fc, 0, 1, 'c');
+    assert_int_equal(head(fc, 1), 'c');
+    fork_choice_release(fc, staged.hash);
+    const char name = head(fc, 1);
+    fork_choice_free(fc);
+    return name;
+}
+
+static void a_released_block_beats_more_validators_if_releases_are_trusted(void **state)
+{
+    (void)state;
+    assert_int_equal(head_after_a_release(tree_new()), 's');
+    assert_int_equal(head_after_a_release(fork_choice_new(5, 3, &(struct fork_block){.hash = {'a'}})), 'c');
 }
 
 static void the_latest_attestation_counts_once(void **state)
@@ -247,7 +270,7 @@ static void ancestry_over_long_branches(void **state)
 #define BLOCKS 40
 
 struct branch {
-    bool majority;
+    bool majority, released;
     uint32_t weight;
     uint64_t height;
 };
@@ -262,6 +285,7 @@ static struct branch weigh(const struct fork_choice *fc, const struct fork_node 
         for (size_t v = 0; v < 5; v++)
             b.weight += votes[v] == (char)fork_node_block(n)->hash[0];
         b.majority |= !fork_node_is_withheld(n) && fork_node_block(n)->majority;
+        b.released |= !fork_node_is_withheld(n) && fork_node_block(n)->staged;
         if (!fork_node_is_withheld(n) && fork_node_block(n)->height > b.height)
             b.height = fork_node_block(n)->height;
     }
@@ -278,8 +302,8 @@ static const struct fork_node *plain_head(const struct fork_choice *fc, const st
         if (fork_node_parent(n) != at || fork_node_is_withheld(n))
             continue;
         const struct branch b = weigh(fc, n, votes);
-        uint64_t rank = (uint64_t)b.majority << 24 | b.weight << 16 | b.height << 8 |
-                        (255u - fork_node_block(n)->hash[0]);
+        uint64_t rank = (uint64_t)b.majority << 25 | (uint64_t)b.released << 24 | b.weight << 16 |
+                        b.height << 8 | (255u - fork_node_block(n)->hash[0]);
         if (rank > best_rank) {
             best = n;
             best_rank = rank;
@@ -390,9 +414,12 @@ static void grow(struct fork_choice *fc, uint32_t number, bool forks, unsigned *
     memcpy(block.hash + 1, &number, sizeof(number));
     block.time_us += 2;
     block.majority ^= forks && rand_r(seed) % 50 == 0;
+    block.staged = rand_r(seed) % (forks ? 200 : 2) == 0;
     block.tag += forks && rand_r(seed) % 50 == 0;
     assert_int_equal(fork_choice_add(fc, &block), FORK_ADDED);
     fork_choice_add(stored.whole, &block);
+    fork_choice_release(fc, block.hash);
+    fork_choice_release(stored.whole, block.hash);
     if (parent != stored.head && rand_r(seed) % 3)
         return;
     fork_choice_load_above(fc, twin(fc, stored.head),
@@ -450,6 +477,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(random_trees_follow_the_rule),
     cmocka_unit_test(without_attestations_the_longer_then_the_lower),
     cmocka_unit_test(more_validators_beat_a_longer_chain),
+    cmocka_unit_test(a_released_block_beats_more_validators_if_releases_are_trusted),
     cmocka_unit_test(the_latest_attestation_counts_once),
     cmocka_unit_test(old_attestations_do_not_count),
     cmocka_unit_test(who_contradicts_itself_counts_for_nobody),

@@ -175,19 +175,35 @@ static void test_what_is_shown_survives_a_crash(void **state)
     strike_everywhere(crash, restart);
 }
 
-/* Lets time pass while the votes of one node get lost. */
+static bool is_vote_of(const struct cluster_message *m, uint32_t index)
+{
+    return m->from == index && cluster_message_type(m) == MESSAGE_VOTES;
+}
+
 static void run_without_votes_of(uint32_t index, int64_t duration_us)
 {
-    for (const int64_t end_us = c->now_us + duration_us; c->now_us < end_us;) {
-        cluster_run(c, CLUSTER_DELAY_US / 2);
-        size_t kept = 0;
-        for (size_t i = 0; i < c->message_count; i++) {
-            if (c->messages[i].from == index && *(const uint8_t *)c->messages[i].bytes == MESSAGE_VOTES)
-                free(c->messages[i].bytes);
-            else
-                c->messages[kept++] = c->messages[i];
-        }
-        c->message_count = kept;
+    cluster_run_losing(c, duration_us, is_vote_of, index);
+}
+
+/* Nodes 0 to 2 finalize the block. Node 3 hears of it only from node 2, whose votes get lost, and has a
+ * longer branch with node 4. */
+static void test_a_block_that_a_peer_has_applied_is_not_left_for_more_attesters(void **state)
+{
+    (void)state;
+    cluster_begin_current(c, 5);
+    for (uint32_t i = 0; i < 6; i++)
+        cluster_link(c, i / 2, 3 + i % 2, false);
+    size_t token = submit(0, "staged", true);
+    submit(4, "rival", false);
+    cluster_run(c, 2 * SECOND_US);
+    assert_int_equal(c->codes[token], 0);
+    assert_true(shows(3, "rival"));
+
+    cluster_link(c, 2, 3, true);
+    run_without_votes_of(2, SECOND_US);
+    for (int i = 0; i < 30; i++) {
+        assert_true(shows(3, "staged") && shows(4, "staged"));
+        run_without_votes_of(2, SECOND_US / 10);
     }
 }
 
@@ -370,6 +386,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_teardown(test_one_of_two_rivals_succeeds, teardown),
     cmocka_unit_test_teardown(test_what_is_shown_survives_a_partition, teardown),
     cmocka_unit_test_teardown(test_what_is_shown_survives_a_crash, teardown),
+    cmocka_unit_test_teardown(test_a_block_that_a_peer_has_applied_is_not_left_for_more_attesters, teardown),
     cmocka_unit_test_teardown(test_a_voter_gets_a_justified_block_again_that_it_has_lost, teardown),
     cmocka_unit_test_teardown(test_a_producer_that_fails_to_apply_its_block_tries_again, teardown),
     cmocka_unit_test_teardown(test_a_minority_refuses_programs_and_serves_people, teardown),
