@@ -567,6 +567,8 @@ bool stage_is_waived(const struct consensus *c);
 struct flight *stage_take(struct consensus *c, const uint8_t hash[HASH_SIZE]);
 /* The newest staged block at or after start; NULL: none. */
 const struct fork_node *stage_newest(const struct consensus *c, const struct fork_node *start);
+/* Whether the transaction is in a staged block after the head, which may still become final. */
+bool stage_has_tx(const struct consensus *c, const uint8_t tx_id[TX_ID_SIZE]);
 /* The block that goes with the vote record; NULL: none. */
 const struct block *stage_to_record(const struct consensus *c);
 void stage_peer_up(struct consensus *c);

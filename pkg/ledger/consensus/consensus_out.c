@@ -293,6 +293,10 @@ void answer_verdict(struct consensus *c, const struct submitter *to, int code, c
 {
     if (answer_if_in_chain(c, to))
         return;
+    if (to->staged && code != ERR_UNAVAILABLE && stage_has_tx(c, to->tx_id)) {
+        answer_rejected(c, to->token, to->tx_id, ERR_UNAVAILABLE, CONSENSUS_UNCONFIRMED);
+        return;
+    }
     if (!to->staged || code == ERR_UNAVAILABLE || c->final_height == c->head.height) {
         answer_rejected(c, to->token, to->tx_id, code, text);
         return;

@@ -84,6 +84,19 @@ bool stage_is_checked(const struct consensus *c, const struct fork_node *node)
     return is_prepared(c, hash) || (node == justified_node(c) && body_find(c, hash));
 }
 
+bool stage_has_tx(const struct consensus *c, const uint8_t tx_id[TX_ID_SIZE])
+{
+    for (const struct staged *staged = c->stage.blocks; staged < c->stage.blocks + c->stage.count; staged++) {
+        const struct fork_node *node = node_of(c, staged);
+        const struct block *block =
+            node && fork_node_leads_to(tree_head(c), node) ? body_find(c, staged->hash) : NULL;
+        for (uint32_t i = 0; block && i < block->header.tx_count; i++)
+            if (!memcmp(block->txs[i]->id, tx_id, TX_ID_SIZE))
+                return true;
+    }
+    return false;
+}
+
 /* If the record names it as justified, this node may be the only one that can show the others why. */
 const struct block *stage_to_record(const struct consensus *c)
 {

@@ -89,19 +89,21 @@ static struct copy reject(struct tx *tx, int code)
     memcpy(copy.id, tx->id, TX_ID_SIZE);
     size_t token = cluster_submit(c, origin, tx);
     copy.message = c->messages[--c->message_count];
-    assert_int_equal(*(const uint8_t *)copy.message.bytes, MESSAGE_TXS);
+    assert_int_equal(cluster_message_type(&copy.message), MESSAGE_TXS);
     cluster_run(c, 2 * SECOND_US);
     assert_int_equal(c->codes[token], code);
     return copy;
 }
 
-static void assert_not_in_chain(const struct copy *copy)
+static bool is_in_chain(const uint8_t id[TX_ID_SIZE])
 {
     const struct chain_store *store = &c->nodes[0].mem;
     assert_true(cluster_agrees(c));
     for (size_t height = 1; height < store->count; height++)
         for (size_t i = 0; i < store->chain[height].block->header.tx_count; i++)
-            assert_memory_not_equal(store->chain[height].block->txs[i]->id, copy->id, TX_ID_SIZE);
+            if (!memcmp(store->chain[height].block->txs[i]->id, id, TX_ID_SIZE))
+                return true;
+    return false;
 }
 
 /* Its receiver is the producer in some of these slots, and passes it on in others. */
@@ -113,7 +115,7 @@ static void assert_stays_out(struct copy copy)
     }
     cluster_run(c, SECOND_US);
     free(copy.message.bytes);
-    assert_not_in_chain(&copy);
+    assert_false(is_in_chain(copy.id));
 }
 
 static struct copy reject_creation(struct resource_key key)
@@ -164,8 +166,47 @@ static void test_the_object_is_deleted_in_the_same_block(void **state)
         free(copy.message.bytes);
         cluster_run(c, SECOND_US);
         assert_int_equal(c->codes[token], 0);
-        assert_not_in_chain(&copy);
+        assert_false(is_in_chain(copy.id));
     }
+}
+
+/* The producer's votes get lost, and the third node gets neither blocks nor transactions. */
+static bool keeps_the_block_from_finality(const struct cluster_message *m, uint32_t producer)
+{
+    const enum message_type type = cluster_message_type(m);
+    return type == MESSAGE_VOTES
+               ? m->from == producer
+               : m->to == (producer + 2) % NODES && (type == MESSAGE_BLOCK || type == MESSAGE_TXS);
+}
+
+/* A producer stages a deletion and a creation of one object, and the block expires. Then the creation alone
+ * reaches the third node, which is the producer in some of the rounds. */
+static void test_the_copy_is_in_an_expired_block(void **state)
+{
+    (void)state;
+    size_t included = 0;
+    cluster_begin_current(c, NODES);
+    for (int round = 0; round < 36; round++) {
+        mem_auto char *name = mem_printf("a%d", round);
+        struct tx *again = put(key_of("things", name));
+        commit(put(key_of("things", name)));
+        const uint32_t producer = cluster_producer(c);
+        cluster_sign(c, producer, again);
+        buf_auto struct buf sent = BUF_INIT;
+        message_encode(&sent, &(struct message){.type = MESSAGE_TXS, .txs = &again, .tx_count = 1});
+        struct copy copy = {
+            .message = {.from = producer, .to = (producer + 2) % NODES, .bytes = sent.data, .len = sent.len}};
+        memcpy(copy.id, again->id, TX_ID_SIZE);
+        size_t token = cluster_submit_more(c, producer, again, true);
+        submit(producer, deletion(key_of("things", name)));
+        cluster_run_losing(c, 3 * SECOND_US + SECOND_US / 10, keeps_the_block_from_finality, producer);
+        cluster_deliver(c, &copy.message);
+        cluster_run_losing(c, SECOND_US / 10, keeps_the_block_from_finality, producer);
+        cluster_run(c, 10 * SECOND_US);
+        included += is_in_chain(copy.id);
+        assert_false(is_in_chain(copy.id) && c->codes[token] == ERR_EXISTS);
+    }
+    assert_true(included > 0);
 }
 
 static void test_the_namespace_is_created(void **state)
@@ -258,6 +299,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_teardown(test_the_object_is_deleted, teardown),
     cmocka_unit_test_teardown(test_the_object_is_deleted_and_the_producers_restart, teardown),
     cmocka_unit_test_teardown(test_the_object_is_deleted_in_the_same_block, teardown),
+    cmocka_unit_test_teardown(test_the_copy_is_in_an_expired_block, teardown),
     cmocka_unit_test_teardown(test_the_namespace_is_created, teardown),
     cmocka_unit_test_teardown(test_the_permission_is_granted, teardown),
     cmocka_unit_test_teardown(test_the_node_gets_room, teardown),
