@@ -9,10 +9,11 @@
 /* A longest run of blocks without a fork. The head is chosen among segments. */
 struct segment {
     const struct fork_node *first, *last;
+    uint64_t staged_height; /* the greatest of its released blocks */
     /* Of the branch that begins with it, at the last choice: */
     uint32_t weight;
     uint64_t height_max;
-    uint64_t staged_max; /* the height of the newest staged block that is released; it may be an ancestor */
+    uint64_t staged_max; /* of staged_height; the block may be an ancestor */
     bool majority;
     const struct segment *heavy; /* its best child */
 };
@@ -35,6 +36,13 @@ static void jump_set(struct fork_node *node)
     node->jump = alike ? far : parent;
 }
 
+static void segment_note_release(struct fork_choice *fc, const struct fork_node *node)
+{
+    struct segment *segment = &fc->segments[node->segment];
+    if (node->released && fc->trusts_releases)
+        segment->staged_height = MAX(segment->staged_height, node->staged_height);
+}
+
 /* Its parent has a segment, and the right number of children. */
 static void segment_assign(struct fork_choice *fc, struct fork_node *node)
 {
@@ -46,6 +54,7 @@ static void segment_assign(struct fork_choice *fc, struct fork_node *node)
         fc->segments[node->segment] = (struct segment){.first = node};
     }
     fc->segments[node->segment].last = node;
+    segment_note_release(fc, node);
 }
 
 static void segments_rebuild(struct fork_choice *fc)
@@ -189,9 +198,11 @@ bool fork_node_is_withheld(const struct fork_node *node)
 bool fork_choice_release(struct fork_choice *fc, const uint8_t hash[HASH_SIZE])
 {
     struct fork_node *node = find(fc, hash);
-    if (!node || !node->withheld)
+    if (!node || node->released)
         return false;
     node->withheld = false;
+    node->released = true;
+    segment_note_release(fc, node);
     return true;
 }
 
@@ -279,7 +290,7 @@ bool fork_choice_is_excluded(const struct fork_choice *fc, uint32_t validator)
     return fc->latest[validator].excluded;
 }
 
-static bool has_released(const struct segment *s)
+static bool has_staged(const struct segment *s)
 {
     return s->staged_max >= s->first->block.height;
 }
@@ -288,8 +299,8 @@ static bool is_better(const struct segment *a, const struct segment *b)
 {
     if (a->majority != b->majority)
         return a->majority;
-    if (has_released(a) != has_released(b))
-        return has_released(a);
+    if (has_staged(a) != has_staged(b))
+        return has_staged(a);
     if (a->weight != b->weight)
         return a->weight > b->weight;
     if (a->height_max != b->height_max)
@@ -307,8 +318,11 @@ static void segments_weigh(struct fork_choice *fc, uint64_t round)
 {
     for (struct segment *s = fc->segments; s < fc->segments + fc->segment_count; s++) {
         const struct fork_node *last = last_released(s);
-        *s = (struct segment){s->first, s->last, .height_max = last->block.height,
-                              .staged_max = fc->trusts_releases ? last->staged_height : 0,
+        *s = (struct segment){s->first,
+                              s->last,
+                              s->staged_height,
+                              .height_max = last->block.height,
+                              .staged_max = s->staged_height,
                               .majority = last->claim_height >= s->first->block.height};
     }
     for (uint32_t v = 0; v < fc->validators; v++) {

@@ -2,9 +2,9 @@
  * The fork choice rule: the block tree and the choice of its head (docs/internals/consensus.md).
  *
  * Starting at the last justified block, take at each fork the branch with a block that claims the majority.
- * If both have one or neither, take the one with a staged block that is released, since a peer has seen that
- * block final. If that decides nothing either, take the one that the most distinct validators support, each
- * by its latest attestation if that is recent. Ties go to the longer chain, then to the block with the lower
+ * If both have one or neither, take the one on which some node has applied a staged block, since that block
+ * is final. If that decides nothing either, take the one that the most distinct validators support, each by
+ * its latest attestation if that is recent. Ties go to the longer chain, then to the block with the lower
  * hash. Length alone decides nothing: both sides of a partition produce blocks at the same rate, but the
  * larger side has more attesters (paper 000, propositions 4 and 5). Equivocators do not count.
  *
@@ -47,7 +47,7 @@ struct fork_choice *fork_choice_new(uint32_t validators, uint32_t recent_rounds,
                                     const struct fork_block *root);
 void fork_choice_free(struct fork_choice *fc);
 
-/* Only after this do released blocks outrank attesters. A Byzantine validator can have any block released. */
+/* Only after this do staged blocks outrank attesters. A Byzantine validator can have any block released. */
 void fork_choice_trust_releases(struct fork_choice *fc);
 
 /* The stored chain. */
@@ -79,7 +79,8 @@ uint64_t fork_node_claim_height(const struct fork_node *node);
 
 bool fork_node_is_withheld(const struct fork_node *node);
 
-/* Returns whether the block was withheld. It need not be in the tree. */
+/* Says that some node has applied the block, or is to. It need not be in the tree. Returns whether that is
+ * new. */
 bool fork_choice_release(struct fork_choice *fc, const uint8_t hash[HASH_SIZE]);
 
 /* Whether a is b or an ancestor of it. */

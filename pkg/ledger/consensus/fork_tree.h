@@ -16,6 +16,7 @@ struct fork_node {
     uint32_t segment;
     uint32_t children;
     bool withheld;
+    bool released; /* by fork_choice_release, and not only by a child */
     bool kept;
 };
 

@@ -79,7 +79,10 @@ static char head_after_a_release(struct fork_choice *fc)
     fork_choice_add(fc, &staged);
     attest(fc, 0, 1, 'c');
     assert_int_equal(head(fc, 1), 'c');
-    fork_choice_release(fc, staged.hash);
+    add(fc, 't', 's');
+    add(fc, 'u', 't');
+    assert_int_equal(head(fc, 1), 'c'); /* the rest of the branch may be on its way */
+    fork_choice_release(fc, fork_node_block(node(fc, 't'))->hash);
     const char name = head(fc, 1);
     fork_choice_free(fc);
     return name;
@@ -88,7 +91,7 @@ static char head_after_a_release(struct fork_choice *fc)
 static void a_released_block_beats_more_validators_if_releases_are_trusted(void **state)
 {
     (void)state;
-    assert_int_equal(head_after_a_release(tree_new()), 's');
+    assert_int_equal(head_after_a_release(tree_new()), 'u');
     assert_int_equal(head_after_a_release(fork_choice_new(5, 3, &(struct fork_block){.hash = {'a'}})), 'c');
 }
 
@@ -269,8 +272,10 @@ static void ancestry_over_long_branches(void **state)
 
 #define BLOCKS 40
 
+static bool released[BLOCKS + 1];
+
 struct branch {
-    bool majority, released;
+    bool majority, staged;
     uint32_t weight;
     uint64_t height;
 };
@@ -285,7 +290,10 @@ static struct branch weigh(const struct fork_choice *fc, const struct fork_node 
         for (size_t v = 0; v < 5; v++)
             b.weight += votes[v] == (char)fork_node_block(n)->hash[0];
         b.majority |= !fork_node_is_withheld(n) && fork_node_block(n)->majority;
-        b.released |= !fork_node_is_withheld(n) && fork_node_block(n)->staged;
+        for (const struct fork_node *up = n;
+             released[fork_node_block(n)->hash[0]] && up != fork_node_parent(first);
+             up = fork_node_parent(up))
+            b.staged |= fork_node_block(up)->staged;
         if (!fork_node_is_withheld(n) && fork_node_block(n)->height > b.height)
             b.height = fork_node_block(n)->height;
     }
@@ -302,7 +310,7 @@ static const struct fork_node *plain_head(const struct fork_choice *fc, const st
         if (fork_node_parent(n) != at || fork_node_is_withheld(n))
             continue;
         const struct branch b = weigh(fc, n, votes);
-        uint64_t rank = (uint64_t)b.majority << 25 | (uint64_t)b.released << 24 | b.weight << 16 |
+        uint64_t rank = (uint64_t)b.majority << 25 | (uint64_t)b.staged << 24 | b.weight << 16 |
                         b.height << 8 | (255u - fork_node_block(n)->hash[0]);
         if (rank > best_rank) {
             best = n;
@@ -326,6 +334,7 @@ static void random_trees_follow_the_rule(void **state)
                 .hash = {i}, .majority = rand_r(&seed) % 20 == 0, .staged = rand_r(&seed) % 4 == 0};
             memcpy(block.parent, fork_node_block(fork_choice_node(fc, parent))->hash, HASH_SIZE);
             fork_choice_add(fc, &block);
+            released[i] = rand_r(&seed) % 8 == 0 && fork_choice_release(fc, block.hash);
             votes[i % 5] = (char)(1 + rand_r(&seed) % i);
             fork_choice_withdraw(fc, i % 5u);
             attest(fc, i % 5u, 1, votes[i % 5]);
