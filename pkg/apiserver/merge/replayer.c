@@ -14,10 +14,12 @@
 
 #include <errno.h>
 #include <time.h>
+#include <unistd.h>
 
 #define LOOK_SOON_US 20000   /* while versions are older than what was seen */
 #define LOOK_US 100000       /* while something is put off */
 #define LOOK_LATE_US 2000000 /* when the chain does not know this node, or the disk fails */
+#define BRANCH_POLL_US 10000
 #define ALIASES_MAX 4096
 
 bool replayer_stopping(struct api_orphans *o)
@@ -31,6 +33,19 @@ bool replayer_stopping(struct api_orphans *o)
 bool replayer_has_switched(const struct api_orphans *o)
 {
     return !o->switches || o->switches != ledger_switches(o->server->ledger);
+}
+
+bool replayer_await_branch(struct api_orphans *o)
+{
+    struct ledger_state chain;
+    ledger_state(o->server->ledger, &chain);
+    for (uint64_t known = chain.behind; chain.behind && chain.head_height < known;) {
+        if (replayer_has_switched(o) || replayer_stopping(o))
+            return false;
+        usleep(BRANCH_POLL_US);
+        ledger_state(o->server->ledger, &chain);
+    }
+    return true;
 }
 
 struct tx *replayer_read(struct api_orphans *o, uint64_t number)

@@ -13,10 +13,6 @@
 #include "request/local.h"
 #include "request/verbs_unreachable.h"
 
-#include <unistd.h>
-
-#define POLL_US 10000
-
 /* The version of the pod that a step and those that build on it end with; the caller's. NULL: unknown. */
 static json_t *last_version(struct pass *pass, const struct merge_step *step, const struct resource_key *key)
 {
@@ -74,22 +70,6 @@ static bool is_unreachable(struct api_server *server, struct client *client, con
            client_liveness(client, name) == CLIENT_DOWN;
 }
 
-/* A node may begin to replay when it has only the final part of the winning branch. The rest may mark the
- * node as lost, or give the original a finalizer. Unlike a step's own inputs, the chain checks neither.
- * False: the pass ends, or the branch has changed. */
-static bool await_winning_branch(struct pass *pass)
-{
-    struct ledger_state chain;
-    ledger_state(pass->o->server->ledger, &chain);
-    for (uint64_t known = chain.behind; chain.behind && chain.head_height < known;) {
-        if (replayer_has_switched(pass->o) || replayer_stopping(pass->o))
-            return false;
-        usleep(POLL_US);
-        ledger_state(pass->o->server->ledger, &chain);
-    }
-    return true;
-}
-
 /* As eviction_remove, but a switch may be waiting for this thread. */
 static void remove_original(struct client *client, const json_t *pod)
 {
@@ -130,7 +110,7 @@ void pass_keep_replacement(struct pass *pass, const struct merge_step *step)
     struct api_server *server = pass->o->server;
     const struct merge_object *object = &pass->plan.objects[step->outputs[0].object];
     if (step->role != MERGE_REPLAY || object->class != MERGE_POD || step->replaces == MERGE_NONE ||
-        replayer_is_included(pass->o, step->id) || !await_winning_branch(pass))
+        replayer_is_included(pass->o, step->id) || !replayer_await_branch(pass->o))
         return;
     json_auto_t *original = orphan_read_object(server, &object->key);
     if (!original || !may_give_way(pass, original))

@@ -5,6 +5,7 @@
 #include "merge/release/release_internal.h"
 #include "merge/replayer_branch.h"
 #include "merge/replayer_eviction.h"
+#include "merge/replayer_thread.h"
 #include "merge/report/report.h"
 
 int replayer_each(struct api_server *server, uint64_t after, uint64_t until, orphan_fn fn, void *arg,
@@ -60,6 +61,8 @@ int replayer_survey(struct api_server *server, struct orphan_aliases *aliases, u
     if (!arrivals.orphans.until)
         return 0;
     merges_note_orphans(server, &arrivals.orphans);
+    if (arrivals.has_records && !replayer_await_branch(server->orphans))
+        return err_set(err, ERR_UNAVAILABLE, "the winning branch is not complete yet");
     int rc = arrivals.has_records ? releases_settle(server, aliases, arrivals.orphans.until, err) : 0;
     if (!rc && arrivals.deletes_pods)
         rc = replayer_delete_records(server, *surveyed, arrivals.orphans.until, err);
