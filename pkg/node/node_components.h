@@ -27,7 +27,7 @@ struct node_row {
     const char *k3s_name; /* another name for that option */
     bool with_kubelet;    /* a server runs it in the kubelet's process (node_processes.h) */
     bool serves_requests; /* it runs until the API has responded to its last request */
-    bool may_wait;        /* for other machines, so the watchdog does not limit its start */
+    bool may_wait;        /* for other machines or the runtime, so the watchdog does not limit its start */
     const struct node_component *component;
 
     /* Of a core row. All may be NULL. The last three are also called after its own start has failed. */
