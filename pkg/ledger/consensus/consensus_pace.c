@@ -277,24 +277,25 @@ static void vote_request(struct consensus *c, uint64_t round)
 
 /* ---- the vote for a staged block ---- */
 
-static bool links(const struct checkpoint *source, const struct fork_block *target, const struct vote *vote)
-{
-    return vote->number == source->round && !memcmp(vote->target, target->hash, HASH_SIZE);
-}
-
-/* The latest round in which a vote from the justified checkpoint to the block is known of a voter that is not
- * a liar; 0: none. */
-static uint64_t round_of_others(const struct consensus *c, const struct fork_block *block)
+/* The latest round in which a vote for the block is known of a voter that is not a liar, from a source
+ * between that round and the justified one; 0: none. */
+static uint64_t round_of_others(const struct consensus *c, const struct fork_block *block, uint64_t source)
 {
     uint64_t rounds[REGISTRY_MAX];
     uint32_t count = 0, liars = liars_tolerated(c);
     for (const struct vote *vote = c->votes; vote < c->votes + c->vote_count && count < REGISTRY_MAX; vote++)
-        if (links(finality_justified(c->finality), block, vote) &&
-            round_of_clock(c, vote->round) <= c->round &&
+        if (vote->number >= source && vote->number <= finality_justified(c->finality)->round &&
+            !memcmp(vote->target, block->hash, HASH_SIZE) && round_of_clock(c, vote->round) <= c->round &&
             vote->round == c->nodes[node_find(c, vote->validator)].voted_round)
             rounds[count++] = vote->round;
     qsort(rounds, count, sizeof(*rounds), compare_numbers);
     return count > liars ? rounds[count - 1 - liars] : 0;
+}
+
+static bool last_vote_may_succeed(const struct consensus *c)
+{
+    struct standing s = standing_of(c, c->voter.target.round);
+    return may_succeed(c, c->voter.target.round, s.awaited + s.liars);
 }
 
 /* Whether the last vote is from an earlier source, and may still justify a later checkpoint, of whatever
@@ -303,21 +304,29 @@ static uint64_t round_of_others(const struct consensus *c, const struct fork_blo
 static bool awaits_earlier_vote(const struct consensus *c)
 {
     uint64_t justified = finality_justified(c->finality)->round;
-    if (c->voter.source.round == justified || c->voter.target.round <= justified)
-        return false;
-    struct standing s = standing_of(c, c->voter.target.round);
-    return may_succeed(c, c->voter.target.round, s.awaited + s.liars);
+    return c->voter.source.round != justified && c->voter.target.round > justified &&
+           last_vote_may_succeed(c);
+}
+
+/* Those who wait in that way may be too few for a quorum, and so may the rest, whose round is an earlier one.
+ * The rest then pass them, which ends their wait. 0: this node has nobody to pass. */
+static uint64_t round_past_waiting(const struct consensus *c, const struct fork_block *block)
+{
+    uint64_t theirs = round_of_others(c, block, 0);
+    return theirs > c->voter.target.round && !last_vote_may_succeed(c) ? theirs + 1 : 0;
 }
 
 /* All choose the same round, unless their lock is beyond it. Then the others join the one who is furthest. */
 static void vote_staged(struct consensus *c, const struct fork_block *block, uint64_t first)
 {
     const struct checkpoint *justified = finality_justified(c->finality);
-    uint64_t round =
-        later(later(round_fine(block->time_us), justified->round + 1), round_of_others(c, block));
+    uint64_t round = later(later(round_fine(block->time_us), justified->round + 1),
+                           round_of_others(c, block, justified->round));
     bool has_voted = c->voter.source.round == justified->round && c->voter.target.round >= round &&
                      !memcmp(c->voter.target.block, block->hash, HASH_SIZE);
-    if (!has_voted && !awaits_earlier_vote(c))
+    if (has_voted)
+        round = round_past_waiting(c, block);
+    if (round && !awaits_earlier_vote(c))
         vote_for(c, block, later(round, first));
 }
 

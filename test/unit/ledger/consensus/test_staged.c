@@ -185,6 +185,35 @@ static void run_without_votes_of(uint32_t index, int64_t duration_us)
     cluster_run_losing(c, duration_us, is_vote_of, index);
 }
 
+static bool is_block_for(const struct cluster_message *m, uint32_t index)
+{
+    return m->to == index && cluster_message_type(m) == MESSAGE_BLOCK;
+}
+
+/* Of four nodes, the pair are that one and the next. */
+static bool is_vote_for_pair(const struct cluster_message *m, uint32_t first)
+{
+    return cluster_message_type(m) == MESSAGE_VOTES && (m->to - first) % 4 < 2 && (m->from - first) % 4 >= 2;
+}
+
+/* One voter gets the block after its vote for the parent, so it votes in a later round, and the producer
+ * joins it. The other two have seen the block justified, and vote in the next round. Neither pair is a
+ * quorum. */
+static void test_two_pairs_of_voters_do_not_wait_for_each_other(void **state)
+{
+    (void)state;
+    cluster_begin_current(c, 4);
+    const uint32_t producer = cluster_producer(c);
+    submit(producer, "person", false);
+    cluster_run(c, SECOND_US / 5);
+    size_t token = submit(producer, "program", true);
+    cluster_run_losing(c, CLUSTER_DELAY_US, is_block_for, (producer + 1) % 4);
+    cluster_run_losing(c, SECOND_US / 2, is_vote_for_pair, producer);
+    assert_int_equal(c->codes[token], UNANSWERED);
+    cluster_run(c, SECOND_US);
+    assert_int_equal(c->codes[token], 0);
+}
+
 /* Nodes 0 to 2 finalize the block. Node 3 hears of it only from node 2, whose votes get lost, and has a
  * longer branch with node 4. */
 static void test_a_block_that_a_peer_has_applied_is_not_left_for_more_attesters(void **state)
@@ -386,6 +415,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_teardown(test_one_of_two_rivals_succeeds, teardown),
     cmocka_unit_test_teardown(test_what_is_shown_survives_a_partition, teardown),
     cmocka_unit_test_teardown(test_what_is_shown_survives_a_crash, teardown),
+    cmocka_unit_test_teardown(test_two_pairs_of_voters_do_not_wait_for_each_other, teardown),
     cmocka_unit_test_teardown(test_a_block_that_a_peer_has_applied_is_not_left_for_more_attesters, teardown),
     cmocka_unit_test_teardown(test_a_voter_gets_a_justified_block_again_that_it_has_lost, teardown),
     cmocka_unit_test_teardown(test_a_producer_that_fails_to_apply_its_block_tries_again, teardown),
