@@ -66,6 +66,8 @@ def settle(state):
         if not peer or {r["node"], peer["node"]} & set(state["away"]) or r["role"] == peer["role"] == "Primary":
             continue
         if "Primary" in (r["role"], peer["role"]):
+            if "Inconsistent" in (r["disk"], peer["disk"]):  # a new image must never be the one that is copied
+                state["last"][r["name"]] = (r if r["role"] == "Primary" else peer)["image"]
             r["disk"] = peer["disk"] = "UpToDate"
             state["fresh"] = [m for m in state["fresh"] if m not in (r["minor"], peer["minor"])]
         if r["disk"] == "Consistent":
