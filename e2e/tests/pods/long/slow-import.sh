@@ -19,8 +19,8 @@ wait_for 120 is_importing
 containerd=$(<"$runtime/containerd.pid")
 kill -STOP "$containerd"
 sleep 150
-check_lacks "$(<node1.log)" "imported"
+check_no_match "imported" node1.log
 kill -CONT "$containerd"
 wait_for 180 grep "imported .*large.tar" node1.log
 wait_for 180 nk 1 wait --for=condition=Ready node/node1
-check_lacks "$(<node1.log)" "has made no progress"
+check_no_match "has made no progress" node1.log
