@@ -30,7 +30,7 @@ member_end 1 TERM
 member_start 1 "${backup[@]}"
 mk 1 patch configmap prices -p '{"data": {"tea": "3"}}'
 wait_for 60 mkatena 1 backup now
-check_contains "$(mkatena 1 restore cm/prices --at 1s --as other --dry-run)" "was set back"
+check_contains "$(mkatena 1 restore cm/prices --at "$moment" --as other --dry-run)" "was set back"
 mk 1 delete configmap prices
 mkatena 1 restore cm/prices --yes
 check_equal "$(price prices)" 3
