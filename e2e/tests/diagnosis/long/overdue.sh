@@ -12,11 +12,12 @@ kept_set katena.local/busybox:1 0 "exec sleep 3000"
 wait_for 120 runs_on 1
 nk 1 wait --for=condition=Kept pvc/data-db-0 --timeout=60s
 
-# Node 1 sends first, by mail; node 2 has a URL.
+# Node 1 sends first, by mail; node 2 has a URL. A mail about a slow restart would hold up the one that is checked.
+options=(--alerts-after 2s --alerts-ignore NodeAway)
 net_end 1 TERM
-net_node_start 1 --alerts owner@shop.example --alerts-smtp smtp://10.99.0.254:19025 --alerts-after 2s
+net_node_start 1 --alerts owner@shop.example --alerts-smtp smtp://10.99.0.254:19025 "${options[@]}"
 net_end 2 TERM
-net_node_start 2 --alerts http://10.99.0.254:19080/ --alerts-after 2s
+net_node_start 2 --alerts http://10.99.0.254:19080/ "${options[@]}"
 posted() { jq -r --arg reason "$1" '.alerts[] | select(.reason == $reason) | .status' posts | xargs; }
 overdue() { nk "$1" get --raw /metrics | grep -E "^katena_task_overdue_seconds\{task=\"$2\"} [1-9]"; }
 
