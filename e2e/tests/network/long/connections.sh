@@ -17,6 +17,12 @@ for i in 1 2; do
 done
 wait_for 60 nk 1 wait --for=condition=Ready node/node1 node/node2
 
+# becomes NODE PROGRAM
+becomes() {
+    net_end "$1" TERM
+    NET_PROGRAMS[$1]=$2
+    net_node_start "$1"
+}
 # run_pod NAME NODE SCRIPT
 run_pod() {
     nk 1 run "$1" --image=katena.local/busybox:1 --labels "app=$1" --restart=Never \
@@ -32,6 +38,16 @@ run_pod who 2 '
     exec nc -l -p 7 -e cat'
 nk 1 create service loadbalancer who --tcp=8000:80,7000:7
 ip=$(nk 1 get service who -o 'jsonpath={.spec.clusterIP}')
+
+# When 0.1.0 starts on a busy host, its proxy can miss a wake-up. It then makes no rules or no routes until its next start.
+has_rules_and_routes() { [[ $(in_net "$1" nft list ruleset) = *"$ip . tcp"* && $(in_net "$1" ip route) = *"/24 via "* ]]; }
+for i in 1 2; do
+    restarts=0
+    until has_rules_and_routes "$i"; do
+        [ $((++restarts)) -le 10 ] || fail "node$i has no rules or no routes after ten restarts"
+        becomes "$i" "$old"
+    done
+done
 wait_for 60 in_net 1 curl -sf -m 2 "http://$ip:8000/cgi-bin/who"
 run_pod client 1 "touch /say; tail -f /say | nc $ip 7000"
 
@@ -39,12 +55,6 @@ run_pod client 1 "touch /say; tail -f /say | nc $ip 7000"
 echoes() {
     wait_for 60 nk 1 exec client -- sh -c "echo $1 >>/say"
     wait_equal 60 "$1" nk 1 logs client --tail=1
-}
-# becomes NODE PROGRAM
-becomes() {
-    net_end "$1" TERM
-    NET_PROGRAMS[$1]=$2
-    net_node_start "$1"
 }
 seen_as() { curl -s -m 2 http://10.99.0.1:8000/cgi-bin/who | sed 's/[][]//g; s/^::ffff://'; }
 balancers() { nk "$1" get service who -o 'jsonpath={.status.loadBalancer.ingress[*].ip}'; }
