@@ -51,8 +51,9 @@ restart 2 "$KATENA" --config "$PWD/backup.yaml"
 back_up() { in_net 2 "$KATENA" backup now --data-dir "$(net_dir 2)"; }
 back_up
 nk 2 annotate node node2 katena.io/bandwidth-limit=400k
-# The bucket refuses some requests, which are then sent again.
-uploaded() { in_net 2 ip -j -s link show lo | jq '.[0].stats64.tx.bytes'; }
+# The bucket refuses some requests, which are then sent again. What the backup reads back has a limit of its own.
+in_net 2 nft 'table ip uploads { chain out { type filter hook output priority 0; tcp dport 19000 counter; }; }'
+uploaded() { in_net 2 nft -j list table ip uploads | jq '.. | .bytes? // empty'; }
 sleep 1 # until a transfer reads the limit again
 begin=$SECONDS before=$(uploaded)
 write_maps 1 large 1 600000
