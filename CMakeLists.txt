@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(katena VERSION 0.11.0 LANGUAGES C CXX)
+project(katena VERSION 0.12.0 LANGUAGES C CXX)
 set(KUBERNETES_MINOR 37) # of the API that katena serves
 
 set(CMAKE_C_STANDARD 17)
