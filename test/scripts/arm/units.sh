@@ -3,7 +3,7 @@
 #
 # Tier: release
 # Areas: api, consensus
-# Tools: arm64
+# Tools: arm64-package
 . "$(dirname "$0")/../../../hack/lib/common.sh"
 . "$ROOT/hack/lib/debian.sh"
 

@@ -1,9 +1,9 @@
 # What is in the package for arm64 is for arm64, and its node, under an emulator, is in one cluster with two of amd64.
-# `hack/lib/tool arm64` makes the package.
+# `hack/lib/tool arm64-package` makes the package.
 #
 # Tier: release
 # Areas: install, consensus
-# Tools: arm64
+# Tools: arm64-package
 . "$ROOT/hack/lib/debian.sh"
 trap members_finish EXIT
 
