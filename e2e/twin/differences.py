@@ -127,7 +127,7 @@ def own_restart_policy_outlasts_sandbox(c):
     """When the sandbox is lost, Kubernetes goes by the pod's policy. It starts a container with Never again, and takes the exit
     code 0 after its SIGTERM for the success of one with OnFailure.
     """
-    for name, policy in c.own_policies().items() if c.has_new_sandbox() else ():
+    for name, policy in c.own_policies().items() if c.has_new_sandbox() and c.label != "events" else ():
         log = c.kubernetes[f"{name} log"]
         if policy == "Never" and c.runs(name) and c.starts(name) > 1 and c.katena[f"{name} log"].split(", ").count("start") == c.starts(name) - 1:
             c.view, c.is_last = c.katena | {f"{name} log": log.rpartition(", start")[0], "pod": phase_with_own_policies(c)}, True
