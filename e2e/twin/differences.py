@@ -191,7 +191,7 @@ def status_is_updated_in_new_sandbox(c):
 @deliberate
 def history_is_kept(c):
     """Kubernetes forgets what it has removed from the runtime: restarts of init containers, and the exit of an evicted container.
-    After a reboot, a terminated pod loses its address.
+    A terminated pod loses its address after a reboot, and now and then when it is deleted.
     """
     for name in c.containers():
         if f"{name} restarts" in c.kubernetes:
@@ -202,7 +202,8 @@ def history_is_kept(c):
             c.allow(f"{name} last", "terminated .*" if c.starts(name) > 1 else "none")
             if c.kubernetes.get(f"{name} state", "") == "waiting PodInitializing":
                 c.allow(f"{name} state", "terminated .*")
-    if c.disturbance == "reboot" and c.kubernetes.get("pod", "").startswith(("Succeeded", "Failed")):
+    is_deleted_after_start = c.kubernetes.get("pod", "").endswith(" deleted") and any(map(c.starts, c.containers()))
+    if (c.disturbance == "reboot" or is_deleted_after_start) and c.kubernetes.get("pod", "").startswith(("Succeeded", "Failed")):
         c.allow("details", re.escape(c.kubernetes["details"]) + " podIPs")
 
 
