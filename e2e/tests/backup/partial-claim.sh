@@ -62,6 +62,9 @@ nk 1 annotate pv far katena.io/backup=false
 katena backup now
 check_equal "$(alerts)" 0
 
+echo "the damaged objects are from before the repair, and only a claim without a copy is looked for there"
+check_fails "the claim has no copy, so choose a time with --at" katena backup list pvc/far
+check_contains "$(katena backup list pvc/far --at "$(date -u +%FT%T.%6NZ)")" persistentvolumeclaims/far
 rm static/note
 
 check_contains "$(katena backup list pvc/notes)" '\u001b[2J?'

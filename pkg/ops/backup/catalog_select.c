@@ -1,6 +1,7 @@
 /* Finds the objects and the point in time that a query means. See catalog_internal.h. */
 #include "backup/catalog_internal.h"
 
+#include "backup/chunks.h"
 #include "backup/volumes_plan.h"
 #include "base/hex.h"
 #include "base/mem.h"
@@ -169,16 +170,18 @@ static int find_predecessor(const struct selection *s, const json_t *claim, int6
 }
 
 /* A StatefulSet replaces a deleted claim with an empty one at once. Until the backup has a copy of that,
- * whoever names the claim means the one before. After that, either may be meant. */
+ * whoever names the claim means the one before. After that, either may be meant, and the search only adds a
+ * warning, so damage in the older runs that it reads is no reason to refuse the claim. */
 static int rewind_to_predecessor(struct selection *s, struct err *err)
 {
     for (int i = 0; i < PREDECESSORS_MAX; i++) {
         json_auto_t *claim = selection_get(s, &s->root, NULL);
         int64_t last_us;
-        if (find_predecessor(s, claim, &last_us, err))
-            return err->code;
-        if (!last_us)
-            break;
+        int rc = find_predecessor(s, claim, &last_us, err);
+        if (chunks_is_damage(rc))
+            return has_copy(s) ? 0 : err_wrap(err, "the claim has no copy, so choose a time with --at");
+        if (rc || !last_us)
+            return rc;
         if (has_copy(s)) {
             s->predecessor_us = storage_names_own_volume(claim) ? 0 : last_us;
             break;

@@ -159,6 +159,7 @@ static bool counts_as_alive(const struct lifetime *life, const struct state_obje
            !(life->except && !strcmp(json_str_or_empty(parsed, "metadata", "uid"), life->except));
 }
 
+/* 1: the part has entries after until_us, so no later part is needed; or ERR_CORRUPT. */
 static int follow_part(struct lifetime *life, int64_t run, const struct buf *part, struct err *err)
 {
     for (struct wire_reader in = wire_reader(part->data, part->len); !wire_done(&in);) {
@@ -166,7 +167,7 @@ static int follow_part(struct lifetime *life, int64_t run, const struct buf *par
         if (read_entry(&in, &entry, err))
             return ERR_CORRUPT;
         if (entry.time_us > life->until_us)
-            break;
+            return 1;
         bool was_alive = life->alive;
         if (!key_compare(&entry.object.key, life->key))
             life->alive = !entry.deleted && counts_as_alive(life, &entry.object);
@@ -178,21 +179,27 @@ static int follow_part(struct lifetime *life, int64_t run, const struct buf *par
     return 0;
 }
 
+static int follow_run(struct lifetime *life, struct repository *vault, int64_t run, struct err *err)
+{
+    numbers_auto struct numbers parts = {0};
+    buf_auto struct buf part = BUF_INIT;
+    int rc = repository_numbers(vault, repository_numbered(PARTS, run).text, &parts, err);
+    for (size_t p = 0; !rc && p < parts.count; p++)
+        rc = repository_get(vault, run_part_name(run, parts.at[p]).text, &part, err)
+                 ?: follow_part(life, run, &part, err);
+    return rc < 0 ? rc : 0;
+}
+
 int run_last_alive(struct repository *vault, const struct resource_key *key, const char *except,
                    int64_t since_us, int64_t until_us, int64_t *time_us, struct err *err)
 {
     numbers_auto struct numbers runs = {0};
-    buf_auto struct buf part = BUF_INIT;
     struct lifetime life = {.key = key, .except = except, .until_us = until_us};
     int rc = repository_numbers(vault, RUN_HEADS, &runs, err);
     for (size_t r = runs.count; !rc && !life.last_us && r-- > 0;) {
         if (runs.at[r] > until_us)
             continue;
-        numbers_auto struct numbers parts = {0};
-        rc = repository_numbers(vault, repository_numbered(PARTS, runs.at[r]).text, &parts, err);
-        for (size_t p = 0; !rc && p < parts.count; p++)
-            rc = repository_get(vault, run_part_name(runs.at[r], parts.at[p]).text, &part, err)
-                     ?: follow_part(&life, runs.at[r], &part, err);
+        rc = follow_run(&life, vault, runs.at[r], err);
         if (life.alive && r + 1 < runs.count) /* it was deleted while the backup was interrupted */
             life.last_us = MIN(until_us, runs.at[r + 1] - 1);
         if (runs.at[r] < since_us)

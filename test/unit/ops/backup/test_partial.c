@@ -142,6 +142,18 @@ static void a_deletion_is_found_in_an_earlier_run(void **state)
     assert_int_equal(last_alive("shop", 99), 0);
 }
 
+static void damage_after_the_time_is_not_read(void **state)
+{
+    buf_auto struct buf part = BUF_INIT;
+    (void)state;
+    put_change(&part, 0, "shop", "{}");
+    put_change(&part, 110, "shop", NULL);
+    put_change(&part, 120, "other", "{}");
+    put_run(100, &part);
+    ok(repository_put(&vault, run_part_name(100, 2).text, "damaged", 7, &err));
+    assert_int_equal(last_alive("shop", 115), 109);
+}
+
 static void changes_stay_as_long_as_the_oldest_run(void **state)
 {
     buf_auto struct buf file = BUF_INIT;
@@ -167,6 +179,7 @@ static const struct CMUnitTest tests[] = {
     TEST(a_damaged_backup_changes_nothing),
     TEST(no_path_leads_out_of_the_volume),
     TEST(a_deletion_is_found_in_an_earlier_run),
+    TEST(damage_after_the_time_is_not_read),
     TEST(changes_stay_as_long_as_the_oldest_run),
 };
 UNIT_MAIN(tests)
