@@ -265,8 +265,10 @@ int replayer_start(struct api_server *server, struct err *err)
     pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
     pthread_cond_init(&o->cond, &attributes);
     pthread_condattr_destroy(&attributes);
+    server->orphans = o; /* the thread reads it at once if an earlier run has left orphans */
     int rc = thread_start(&o->thread, THREAD("api-orphans"), replayer_run, o, err);
     if (rc) {
+        server->orphans = NULL;
         branch_free(o->aliases.branch);
         orphan_conflicts_free(o->conflicts);
         pthread_mutex_destroy(&o->lock);
@@ -274,7 +276,6 @@ int replayer_start(struct api_server *server, struct err *err)
         free(o);
         return rc;
     }
-    server->orphans = o;
     api_events_add(server, on_event, o);
     ledger_review_reorgs(server->ledger, &replayer_reviewed_kind);
     ledger_keep_versions(server->ledger, true);
