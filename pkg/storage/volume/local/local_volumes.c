@@ -86,7 +86,9 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
         mem_auto char *parent = local_volume_parent(volume);
         storage_disk_note(l->data_dir, parent, !is_absent(local_volume_path(volume)));
     }
-    if (event != CLIENT_SYNCED) {
+    if (event == CLIENT_SYNCED) {
+        nested_data_note_synced(l->nested);
+    } else {
         cow_monitor_note(l->monitor, volume, event == CLIENT_DELETED ? NULL : image);
         volume_fit_note(l->fit, volume, event != CLIENT_DELETED && local_volume_is_here(volume, l->node));
         nested_data_note(l->nested, volume,

@@ -501,6 +501,38 @@ static void test_data_stays_while_the_backup_or_another_volume_is_in_it(void **s
     run_provisioner_until(data_is_gone);
 }
 
+static client_watch_fn on_volume;
+
+static void pass_on_all_but_synced(void *arg, enum client_event event, const json_t *volume)
+{
+    if (event != CLIENT_SYNCED)
+        on_volume(arg, event, volume);
+}
+
+static struct client_watch *start_unfinished_list(struct client *client,
+                                                  const struct client_resource *resource,
+                                                  const char *namespace, const char *selector,
+                                                  client_watch_fn fn, void *arg)
+{
+    if (!strcmp(resource->resource, volume_resource.resource)) {
+        on_volume = fn;
+        fn = pass_on_all_but_synced;
+    }
+    return fake_watch_start(client, resource, namespace, selector, fn, arg);
+}
+
+/* The rest of the list may have a volume that is in its directory. */
+static void test_data_stays_until_all_volumes_are_listed(void **state)
+{
+    (void)state;
+    released.ops.watch_start = start_unfinished_list;
+    run_provisioner_until(volume_was_read);
+    assert_false(data_is_gone());
+
+    released.ops.watch_start = fake_watch_start;
+    run_provisioner_until(data_is_gone);
+}
+
 static void test_a_volume_stays_while_a_pod_uses_its_data(void **state)
 {
     (void)state;
@@ -535,6 +567,7 @@ static const struct CMUnitTest tests[] = {
     RELEASED_TEST(test_a_removal_is_retried_if_the_claim_cannot_be_read),
     RELEASED_TEST(test_data_stays_if_its_claim_is_back),
     RELEASED_TEST(test_data_stays_while_the_backup_or_another_volume_is_in_it),
+    RELEASED_TEST(test_data_stays_until_all_volumes_are_listed),
     RELEASED_TEST(test_a_volume_stays_while_a_pod_uses_its_data),
 };
 UNIT_MAIN(tests)
