@@ -57,6 +57,7 @@ struct local_volumes {
     struct nested_data *nested;
     struct cow_monitor *monitor;
     struct reconciler *reconciler;
+    atomic_bool has_all_volumes; /* the watch has synced */
 };
 
 static void on_claim(void *arg, enum client_event event, const json_t *claim)
@@ -87,7 +88,7 @@ static void on_volume(void *arg, enum client_event event, const json_t *volume)
         storage_disk_note(l->data_dir, parent, !is_absent(local_volume_path(volume)));
     }
     if (event == CLIENT_SYNCED) {
-        nested_data_note_synced(l->nested);
+        l->has_all_volumes = true;
     } else {
         cow_monitor_note(l->monitor, volume, event == CLIENT_DELETED ? NULL : image);
         volume_fit_note(l->fit, volume, event != CLIENT_DELETED && local_volume_is_here(volume, l->node));
@@ -438,6 +439,14 @@ static int reconcile_volume(struct local_volumes *l, const char *name, struct er
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
+/* What a new volume may take, and what is inside a released one, depends on all other volumes. */
+static enum reconcile_turn turn(void *arg, const char *key)
+{
+    struct local_volumes *l = arg;
+    (void)key;
+    return l->has_all_volumes ? RECONCILE_NOW : RECONCILE_LATER;
+}
+
 static int sync_key(void *l, const char *key, int64_t *again_us, struct err *err)
 {
     mem_auto char *parts = mem_strdup(key);
@@ -468,7 +477,7 @@ struct local_volumes *local_volumes_start(const struct local_volumes_options *op
     l->monitor = cow_monitor_new(l->data_dir, l->events);
     storage_disk_note(l->data_dir, l->root, false); /* the first volume may come with a failover */
     l->reconciler = reconciler_new(&(struct reconciler_options){
-        "local-volumes", l->client, .arg = l, .sync = sync_key, .gate = GATE_LOCAL,
+        "local-volumes", l->client, .arg = l, .sync = sync_key, .turn = turn, .gate = GATE_LOCAL,
         .backoff_min_us = RETRY_MIN_US, .backoff_max_us = RETRY_MAX_US, .resident = true});
     reconciler_watch(l->reconciler, sources);
     json_auto_t *interrupted = volume_fill_claims(l->data_dir);

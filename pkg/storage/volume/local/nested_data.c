@@ -9,13 +9,11 @@
 #include "volume/local/local_volume_plan.h"
 
 #include <pthread.h>
-#include <stdatomic.h>
 
 struct nested_data {
     char *backup;
     pthread_mutex_t lock;
     json_t *parents; /* under lock: the directory that contains each volume, by its name */
-    atomic_bool is_complete;
 };
 
 struct nested_data *nested_data_new(const char *backup)
@@ -46,17 +44,10 @@ void nested_data_note(struct nested_data *n, const json_t *volume, bool is_here)
     pthread_mutex_unlock(&n->lock);
 }
 
-void nested_data_note_synced(struct nested_data *n)
-{
-    n->is_complete = true;
-}
-
 int nested_data_check(struct nested_data *n, const json_t *volume, struct err *err)
 {
     const char *path = local_volume_path(volume), *name;
     json_t *parent;
-    if (!n->is_complete)
-        return err_set(err, ERR_CONFLICT, "%s is not deleted before all volumes are listed", path);
     if (n->backup && !path_responds(n->backup))
         return err_set(err, ERR_UNAVAILABLE,
                        "%s is not deleted while the backup's directory, which may be in it, does not respond",

@@ -15,10 +15,8 @@ void nested_data_free(struct nested_data *n);
 
 /* Of each PersistentVolume that a watch shows. is_here: it exists, and is this node's. */
 void nested_data_note(struct nested_data *n, const json_t *volume, bool is_here);
-/* The watch has shown all that existed at its start. */
-void nested_data_note_synced(struct nested_data *n);
 /* ERR_FORBIDDEN names what is in the volume's directory. ERR_UNAVAILABLE: the backup's directory hangs.
- * ERR_CONFLICT: the watch has not synced yet. Blocks. */
+ * Blocks. */
 int nested_data_check(struct nested_data *n, const json_t *volume, struct err *err);
 
 #endif

@@ -9,6 +9,7 @@
 #include "base/tree_remove.h"
 #include "codec/json.h"
 #include "object/storage.h"
+#include "reconcile/reconciler.h"
 #include "volume/claim_volume.h"
 #include "volume/cow/cow.h"
 #include "volume/cow/subvolume.h"
@@ -376,9 +377,10 @@ static struct {
     struct fake_client *api;
     struct client_ops ops;
     json_t *claim, *volume;
-    const char *unreadable; /* the resource whose next read fails; may be NULL */
-    const char *backup;     /* may be NULL */
-    atomic_bool was_read;   /* the volume */
+    const char *unreadable;  /* the resource whose next read fails; may be NULL */
+    const char *backup;      /* may be NULL */
+    atomic_bool was_read;    /* the volume */
+    atomic_bool was_refused; /* its removal, says an Event */
 } released;
 
 static const struct client_resource volume_resource = {"", "v1", "persistentvolumes"},
@@ -390,6 +392,8 @@ static int request_of_provisioner(struct client *client, const struct client_req
     const char *read = r->verb == CLIENT_GET ? r->resource.resource : "";
     if (!strcmp(read, volume_resource.resource))
         released.was_read = true;
+    if (r->verb == CLIENT_CREATE && !strcmp(json_str_or_empty(r->body, "reason"), "VolumeFailedDelete"))
+        released.was_refused = true;
     if (!*read || !released.unreadable || strcmp(read, released.unreadable) != 0)
         return fake_request(client, r, out, err);
     released.unreadable = NULL;
@@ -430,6 +434,11 @@ static bool volume_was_read(void)
     return released.was_read;
 }
 
+static bool removal_was_refused(void)
+{
+    return released.was_refused;
+}
+
 static bool data_is_gone(void)
 {
     return access(local_volume_path(released.volume), F_OK) != 0;
@@ -452,8 +461,9 @@ static void run_provisioner_until(bool (*condition)(void))
                                                             .node_name = "node"});
     for (int64_t until_us = clock_mono_us() + INT64_C(20000000); !condition() && clock_mono_us() < until_us;)
         usleep(1000);
+    bool is_met = condition();
     local_volumes_stop(provisioner);
-    assert_true(condition());
+    assert_true(is_met);
 }
 
 static void test_a_removal_is_retried_if_the_volume_cannot_be_read(void **state)
@@ -486,15 +496,15 @@ static void test_data_stays_while_the_backup_or_another_volume_is_in_it(void **s
     (void)state;
     mem_auto char *inside = mem_printf("%s/inside", local_volume_path(released.volume));
     released.backup = inside;
-    run_provisioner_until(volume_was_read);
+    run_provisioner_until(removal_was_refused);
     assert_false(data_is_gone());
 
     json_auto_t *inner = jq("{'metadata':{'name':'inner'},'spec':{}}");
     local_volume_place(inner, "node", inside);
     assert_int_equal(client_create(&released.api->base, &volume_resource, NULL, inner, NULL, NULL), 0);
     released.backup = NULL;
-    released.was_read = false;
-    run_provisioner_until(volume_was_read);
+    released.was_refused = false;
+    run_provisioner_until(removal_was_refused);
     assert_false(data_is_gone());
 
     assert_int_equal(client_delete(&released.api->base, &volume_resource, NULL, "inner", NULL, NULL), 0);
@@ -521,12 +531,24 @@ static struct client_watch *start_unfinished_list(struct client *client,
     return fake_watch_start(client, resource, namespace, selector, fn, arg);
 }
 
-/* The rest of the list may have a volume that is in its directory. */
-static void test_data_stays_until_all_volumes_are_listed(void **state)
+/* A key that is postponed returns to the queue. */
+static bool a_key_had_its_turn(void)
+{
+    static const char series[] = "workqueue_work_duration_seconds_count{name=\"local-volumes\"} ";
+    buf_auto struct buf text = BUF_INIT;
+    reconcile_metrics_put(&text);
+    const char *line = strstr(buf_str(&text), series);
+    return line && strtol(line + strlen(series), NULL, 10) > 0;
+}
+
+/* The rest of the list may have a volume that is in a released one, or that has a claim on the disk's space.
+ */
+static void test_nothing_is_done_until_all_volumes_are_listed(void **state)
 {
     (void)state;
     released.ops.watch_start = start_unfinished_list;
-    run_provisioner_until(volume_was_read);
+    run_provisioner_until(a_key_had_its_turn);
+    assert_false(volume_was_read());
     assert_false(data_is_gone());
 
     released.ops.watch_start = fake_watch_start;
@@ -567,7 +589,7 @@ static const struct CMUnitTest tests[] = {
     RELEASED_TEST(test_a_removal_is_retried_if_the_claim_cannot_be_read),
     RELEASED_TEST(test_data_stays_if_its_claim_is_back),
     RELEASED_TEST(test_data_stays_while_the_backup_or_another_volume_is_in_it),
-    RELEASED_TEST(test_data_stays_until_all_volumes_are_listed),
+    RELEASED_TEST(test_nothing_is_done_until_all_volumes_are_listed),
     RELEASED_TEST(test_a_volume_stays_while_a_pod_uses_its_data),
 };
 UNIT_MAIN(tests)
