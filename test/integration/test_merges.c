@@ -544,18 +544,55 @@ static bool is_removed(struct cluster *c, void *path)
     return access(path, F_OK) != 0;
 }
 
+/* Restarts a node with this journal, and waits until it is done with it. */
+static void report_journal(size_t node, json_t *journal)
+{
+    char chain[2 * TX_ID_SIZE + 1];
+    mem_auto char *path = mem_printf("%s/merge.json", api[node].server->data_dir);
+    hex_encode(chain, ledger_chain_id(api[node].ledger), TX_ID_SIZE);
+    json_set_str(journal, "chain", chain);
+    api_fixture_end(&api[node]);
+    assert_int_equal(json_dump_file(journal, path, 0), 0);
+    api_fixture_serve(&api[node]);
+    for (int i = 0; !cluster_wait(is_removed, cluster, path); i++)
+        assert_true(i < 3);
+}
+
+/* The journal of a node that has rolled back a write of node `writer`, which was out of reach. */
+static json_t *journal_of(const char *side, size_t writer, int64_t fork_us, int64_t end_us)
+{
+    char key[2 * TX_KEY_SIZE + 1];
+    hex_encode(key, cluster->nodes[writer].key, TX_KEY_SIZE);
+    return jq("{'side':%s,'others':{'node-%zu':true},'signers':{'%s':true},'fork':%jd,'start':%jd,"
+              "'apartUntil':%jd,'end':%jd}",
+              side, writer, key, (intmax_t)fork_us, (intmax_t)fork_us, (intmax_t)end_us, (intmax_t)end_us);
+}
+
+static void test_following_another_branch_for_a_moment_is_no_loss(void **state)
+{
+    (void)state;
+    isolate(LOSER);
+    int64_t fork_us = ledger_clock_us(api[WINNER].ledger);
+    create(WINNER, "configmaps", jq("{'metadata':{'name':'new'}}"));
+    assert_true(cluster_wait(winner_is_final, cluster, NULL));
+    int64_t end_us = ledger_clock_us(api[WINNER].ledger);
+    heal();
+    json_auto_t *won = journal_of("{'node-0':true,'node-1':true}", LOSER, fork_us, end_us);
+    report_journal(WINNER, won);
+    json_auto_t *reports = list("mergereports");
+    assert_int_equal(json_array_size(reports), 0);
+
+    json_auto_t *lost = journal_of("{'node-2':true}", THIRD, fork_us, end_us);
+    report_journal(LOSER, lost);
+    json_auto_t *report = await_report(2);
+    assert_json(json_at(json_array_get(json_at(report, "sides"), 1), "nodes"), "['node-2']");
+}
+
 static void test_a_report_that_is_refused_is_given_up(void **state)
 {
     (void)state;
-    char chain[2 * TX_ID_SIZE + 1];
-    mem_auto char *path = mem_printf("%s/merge.json", api[LOSER].server->data_dir);
-    hex_encode(chain, ledger_chain_id(api[LOSER].ledger), TX_ID_SIZE);
-    json_auto_t *journal = jq("{'chain':'%s','reports':{'merge-1':{'writes':[{'node':false}]}}}", chain);
-    api_fixture_end(&api[LOSER]);
-    assert_int_equal(json_dump_file(journal, path, 0), 0);
-    api_fixture_serve(&api[LOSER]);
-    for (int i = 0; !cluster_wait(is_removed, cluster, path); i++)
-        assert_true(i < 3);
+    json_auto_t *journal = jq("{'reports':{'merge-1':{'writes':[{'node':false}]}}}");
+    report_journal(LOSER, journal);
     json_auto_t *reports = list("mergereports");
     assert_int_equal(json_array_size(reports), 0);
 }
@@ -574,6 +611,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_a_report_tells_what_was_lost_and_what_ran_twice),
     TEST(test_a_report_survives_a_restart_after_the_replay),
     TEST(test_a_side_that_wrote_nothing_reports_what_ran_twice),
+    TEST(test_following_another_branch_for_a_moment_is_no_loss),
     TEST(test_a_report_that_is_refused_is_given_up),
 };
 

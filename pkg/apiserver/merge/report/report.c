@@ -124,6 +124,8 @@ static void note_partition(struct api_merges *m, int64_t first_us, int64_t fork_
         contact_sides(&m->contact, first_us, now_us, json_object_ensure(m->journal, "side"),
                       json_object_ensure(m->journal, "others"));
     }
+    if (is_new) /* a member may be connected for a moment before it is observed */
+        json_set_int(m->journal, "apartUntil", contact_returned_since(&m->contact, first_us) - SETTLE_US);
     lower(m->journal, "start", start_us);
     lower(m->journal, "fork", fork_us);
     if (is_new || contact_returned_since(&m->contact, json_int_or(0, m->journal, "end")))
@@ -265,7 +267,9 @@ static int write_report(struct api_merges *m, const struct task *task, struct er
     /* The other side may have given their names to reports of its own. */
     json_object_foreach(json_at(task->journal, "reports"), name, earlier) rc =
         rc ?: report_store(m->server, earlier, "", true, err);
-    return rc ?: report_store(m->server, report, task->self, true, err);
+    if (rc || report_side_prevailed(m->server, task->journal, task->names))
+        return rc;
+    return report_store(m->server, report, task->self, true, err);
 }
 
 static bool gives_up(struct api_merges *m, int rc)

@@ -189,6 +189,39 @@ static void read_chain(struct reading *r)
     }
 }
 
+static bool has_orphans_of_others(const json_t *journal, const json_t *names)
+{
+    const char *key;
+    json_t *value;
+    json_object_foreach(json_at(journal, "signers"), key, value)
+    {
+        if (json_at(journal, "others", json_str_or_empty(names, key)))
+            return true;
+    }
+    return false;
+}
+
+/* It has won if it produced all blocks that the chain has from the partition. */
+bool report_side_prevailed(struct api_server *server, const json_t *journal, const json_t *names)
+{
+    struct blockstore *store = ledger_store(server->ledger);
+    struct block_header header;
+    struct err err;
+    uint64_t first, height;
+    if (!has_orphans_of_others(journal, names) ||
+        blockstore_height_at_time(store, json_int_or(0, journal, "fork") + 1, &first, &err))
+        return false;
+    for (height = first; !blockstore_header_at(store, height, &header, &err) &&
+                         header.time_us < json_int_or(0, journal, "apartUntil");
+         height++) {
+        char producer[2 * TX_KEY_SIZE + 1];
+        hex_encode(producer, header.producer, TX_KEY_SIZE);
+        if (!json_at(journal, "side", json_str_or_empty(names, producer)))
+            return false;
+    }
+    return height > first;
+}
+
 /* ---- the report ---- */
 
 /* The first rows, by namespace and kind; *omitted grows by the counts of the others. */

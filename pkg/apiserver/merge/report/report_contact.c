@@ -75,16 +75,18 @@ static bool has_returned(const json_t *absence, int64_t first_us)
            (!json_bool_at(absence, "initial") || until_us - json_int_or(0, absence, "since") >= CONNECT_US);
 }
 
-bool contact_returned_since(const struct contact *c, int64_t time_us)
+int64_t contact_returned_since(const struct contact *c, int64_t time_us)
 {
     const char *name;
     json_t *absence;
+    int64_t earliest_us = 0;
     json_object_foreach(c->absences, name, absence)
     {
-        if (has_returned(absence, time_us))
-            return true;
+        int64_t until_us = json_int_or(0, absence, "until");
+        if (has_returned(absence, time_us) && (!earliest_us || until_us < earliest_us))
+            earliest_us = until_us;
     }
-    return false;
+    return earliest_us;
 }
 
 bool contact_was_partition(const struct contact *c, int64_t first_us, int64_t now_us)

@@ -46,7 +46,8 @@ int64_t contact_lost_at(const struct contact *c, int64_t first_us);
 /* Divides the members at its end: into side (with this node) and others, which may be down. Those of which
  * this node does not know, since it has restarted, go to neither. */
 void contact_sides(const struct contact *c, int64_t first_us, int64_t now_us, json_t *side, json_t *others);
-bool contact_returned_since(const struct contact *c, int64_t time_us); /* any member */
+/* When the first member came back since then; 0: none has. */
+int64_t contact_returned_since(const struct contact *c, int64_t time_us);
 bool contact_reaches(const struct contact *c, const char *name);
 /* Of the absences that ended after time_us and were more than a short interruption, when the latest began;
  * 0: there is none. */
@@ -80,6 +81,10 @@ json_t *report_text(const char *text, size_t len, size_t max);
  * names: of the members, by key. NULL: it was stopped. */
 json_t *report_of_journal(struct api_server *server, const json_t *journal, const json_t *names,
                           const atomic_bool *stop);
+
+/* Whether the journal has another side's orphans, although this node's side has won. While three sides
+ * reconnect, a node may follow another branch for a moment, and then return to its own. */
+bool report_side_prevailed(struct api_server *server, const json_t *journal, const json_t *names);
 
 /* ---- report_join.c ---- */
 

@@ -51,6 +51,7 @@ static void test_the_sides_of_a_partition(void **state)
     observe(&c, "ab", 200);
     observe(&c, "abc", 900);
     assert_int_equal(contact_lost_at(&c, 240 * SECOND), 200 * SECOND);
+    assert_int_equal(contact_returned_since(&c, 240 * SECOND), 900 * SECOND);
     contact_sides(&c, 240 * SECOND, 901 * SECOND, side, others);
     assert_json(side, "{'a':true,'b':true}");
     assert_json(others, "{'c':true}");
