@@ -420,19 +420,6 @@ once more: $("$@" 2>&1 | tail -n 5)"
     done
 }
 
-# after_thaw COMMAND...: runs a `kubectl exec`, which is refused while its pod is frozen for a copy of a volume. Only that
-# refusal is retried; the command has not started then.
-after_thaw() {
-    local deadline=$((SECONDS + 60)) errors=$TEST_DIR/exec.errors.$BASHPID tries=0
-    until "$@" 2>"$errors"; do
-        if ! grep -q 'paused container' "$errors" || [ $SECONDS -ge $deadline ]; then
-            cat "$errors" >&2
-            return 1
-        fi
-        pause_after $((++tries))
-    done
-}
-
 # wait_contains SECONDS PART COMMAND...: until the command prints PART among the rest.
 wait_contains() {
     local deadline=$((SECONDS + $1)) part=$2 got tries=0

@@ -60,7 +60,7 @@ EOF
 # All of these ask node $1.
 runs_on() { nk "$1" get pod db-0 -o json | jq -er 'select(.status.containerStatuses[0].ready and (.metadata.deletionTimestamp | not)) | .spec.nodeName[4:]'; }
 runs_elsewhere() { local at; at=$(runs_on "$1") && [ "$at" != "$2" ]; }
-db_exec() { after_thaw nk "$1" exec db-0 -- "${@:2}"; }
+db_exec() { nk "$1" exec db-0 -- "${@:2}"; }
 in_db() { db_exec "$1" sh -c "$2"; }
 told() { nk "$1" events --for pvc/data-db-0 | grep "$2"; }
 copies() { nk "$1" get pv -l '!katena.io/left-by' -o json | jq -c '.items[].metadata.annotations["katena.io/copies"] // empty | fromjson | [.on[].number]'; }

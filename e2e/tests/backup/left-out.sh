@@ -72,7 +72,7 @@ check_equal "$(cat volumes/*/table | md5sum)" "$sum"
 echo "a directory that has more than an image of its claim would hold"
 mount -o remount,size=200M volumes
 nk 1 annotate pv "$(nk 1 get pvc small -o 'jsonpath={.spec.volumeName}')" kept.katena.io/copyOnWrite=true katena.io/image-format=ext4
-sum=$(after_thaw nk 1 exec small -- sh -c 'head -c 20000000 /dev/urandom >/v/grown; md5sum </v/grown')
+sum=$(nk 1 exec small -- sh -c 'head -c 20000000 /dev/urandom >/v/grown; md5sum </v/grown')
 katena backup now
 katena restore pvc/small -n default --as again -y
 check_equal "$(md5sum <"$(nk 1 get pv "$(nk 1 get pvc again -o 'jsonpath={.spec.volumeName}')" -o 'jsonpath={..path}')/grown")" "$sum"

@@ -12,10 +12,13 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-/* Freezes the containers that the statuses of an array of pods name. *held, an array of them, is for
- * pod_thaw, which frees it, and NULL after a failure, on which nothing stays frozen. */
+/* Freezes the containers that the statuses of an array of pods name, once no command is starting in them
+ * (exec_lock.h). *held, an array of their cgroups, is for pod_thaw, which frees it, and NULL after a failure,
+ * on which nothing stays frozen. */
 int pod_freeze(const char *data_dir, const json_t *pods, json_t **held, struct err *err);
 void pod_thaw(const char *data_dir, json_t *held); /* NULL is fine */
+/* Whether pod_freeze has frozen the container, or is about to. */
+bool pod_freeze_holds(const char *container_id);
 
 /* At the start of a node: thaws what a process that was killed has left frozen. */
 void pod_thaw_left(const char *data_dir);

@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/portable.h"
 #include "base/subprocess.h"
+#include "cgroup/exec_lock.h"
 #include "codec/json.h"
 #include "cri/checkpoint_restore.h"
 #include "cri/oci_runtime.h"
@@ -24,6 +25,7 @@
 #define CAP_SYS_RESOURCE_BIT 24
 #define CRUN_HANDLER "crun"
 #define CRUN_WRAPPER "/katena-crun"
+#define IS_NO_EXEC "[ -z \"$" EXEC_LOCK_VARIABLE "\" ]" /* after put_exec_detection */
 
 /* A setting whose value is a path and what is added to it, whatever characters a path has. */
 static void put_path(struct buf *out, const char *name, const char *path, const char *more)
@@ -146,18 +148,37 @@ static void handlers_text(struct buf *out, const struct containerd__paths *paths
     }
 }
 
+static void put_exec_detection(struct buf *out, const struct containerd__paths *paths)
+{
+    buf_puts(out, "for id; do [ \"$id\" != exec ] || export " EXEC_LOCK_VARIABLE "=");
+    put_word(out, paths->dir);
+    buf_puts(out, "/" EXEC_LOCK_FILE "; done\n");
+}
+
+/* Unless the test succeeds, the script becomes `katena oci-runtime`, if katena is still installed. */
+static void put_call_unless(struct buf *out, const char *test, const char *runtime)
+{
+    buf_auto struct buf katena = BUF_INIT;
+    put_word(&katena, child_program());
+    buf_printf(out, "%s || [ ! -x %s ] || exec %s oci-runtime ", test, buf_str(&katena), buf_str(&katena));
+    put_word(out, runtime);
+    buf_puts(out, " '' \"$@\"\n");
+}
+
 /* Its last argument is the container, for which there may be an order (checkpoint_restore.h).
  * A shared shim outlives its working directory, about which dash and bash would complain in the container's
  * log. The bundled shell does not. */
 static void begin_script(struct buf *out, const struct containerd__paths *paths)
 {
-    buf_printf(out, "#!%s\nfor id; do :; done\norder=", portable_shell() ?: "/bin/sh");
+    buf_printf(out, "#!%s\n", portable_shell() ?: "/bin/sh");
+    put_exec_detection(out, paths);
+    buf_puts(out, "order=");
     put_word(out, paths->dir);
     buf_puts(out, "/" CRIU_ORDERS "/$id\n[ ! -f \"$order\" ] || export " CRIU_ORDER_VARIABLE "=\"$order\"\n");
 }
 
-/* Scripts, since containerd gives no arguments of ours to a runtime. Only programs with a piped stdin, sealed
- * variables or an order are worth a start of katena. */
+/* Scripts, since containerd gives no arguments of ours to a runtime. Only an exec, and containers with a
+ * piped stdin, sealed variables or an order, are worth a start of katena. */
 static int write_runtimes(const struct containerd__paths *paths, const char *seal_key_file, struct err *err)
 {
     const char *runc = containerd__find_runc();
@@ -166,10 +187,8 @@ static int write_runtimes(const struct containerd__paths *paths, const char *sea
     begin_script(&plain, paths);
     begin_script(&sealed, paths);
     buf_printf(&plain, "[ ! -f \"$order\" ] || exec %s oci-runtime '%s' '' \"$@\"\n", buf_str(&katena), runc);
-    buf_printf(&plain,
-               "[ ! -p /proc/self/fd/0 ] || [ ! -x %s ] || exec %s oci-runtime '%s' '' \"$@\"\n"
-               "exec '%s' \"$@\"\n",
-               buf_str(&katena), buf_str(&katena), runc, runc);
+    put_call_unless(&plain, IS_NO_EXEC " && [ ! -p /proc/self/fd/0 ]", runc);
+    buf_printf(&plain, "exec '%s' \"$@\"\n", runc);
     buf_printf(&sealed, "exec %s oci-runtime '%s' ", buf_str(&katena), runc);
     put_word(&sealed, seal_key_file);
     buf_puts(&sealed, " \"$@\"\n");
@@ -192,7 +211,10 @@ static void write_crun_wrapper(const struct containerd__paths *paths, const char
              "option=\nfor value; do\n"
              "    [ \"$option\" != --bundle ] ||\n"
              "        sed -i 's/^\\({\"ociVersion\":\"1\\.\\)[^\"]*/\\10.2/' \"$value/config.json\"\n"
-             "    option=$value\ndone\nexec ");
+             "    option=$value\ndone\n");
+    put_exec_detection(&script, paths);
+    put_call_unless(&script, IS_NO_EXEC, crun);
+    buf_puts(&script, "exec ");
     put_word(&script, crun);
     buf_puts(&script, " \"$@\"\n");
     struct err err;

@@ -2,6 +2,7 @@
 #include "cri/oci_runtime.h"
 
 #include "base/mem.h"
+#include "cgroup/exec_lock.h"
 #include "codec/json.h"
 #include "codec/utf8.h"
 #include "cri/checkpoint_restore.h"
@@ -184,6 +185,16 @@ void oci_runtime_log_error(char **argv, const char *message)
     close(fd);
 }
 
+/* The container's ID is the last argument. */
+static void lock_for_exec(char **argv)
+{
+    const char *path = getenv(EXEC_LOCK_VARIABLE);
+    while (argv[1])
+        argv++;
+    if (path)
+        exec_lock_for_command(path, *argv);
+}
+
 int oci_runtime_exec(const char *runc, const struct buf *keys, char **argv, struct err *err)
 {
     const char *order = getenv(CRIU_ORDER_VARIABLE);
@@ -205,6 +216,7 @@ int oci_runtime_exec(const char *runc, const struct buf *keys, char **argv, stru
     }
     if (rc)
         return rc;
+    lock_for_exec(argv);
     argv[0] = (char *)(uintptr_t)runc;
     execvp(runc, argv);
     return err_set_errno(err, "cannot run %s", runc);

@@ -2,8 +2,8 @@
  * An OCI runtime wrapper around runc: containerd calls it as it calls runc. It ensures that a command with a
  * piped stdin can read it to the end (oci_hold.h). If a container's configuration holds encrypted strings
  * (encrypted_env.h), the process specification that `create` and `exec` read is decrypted in memory.
- * Live-migrated containers are restored from their checkpoint (checkpoint_restore.h). Everything else is left
- * to runc.
+ * Live-migrated containers are restored from their checkpoint (checkpoint_restore.h). An `exec` and a freeze
+ * wait for each other (cgroup/exec_lock.h). Everything else is left to runc.
  */
 #ifndef KATENA_CRI_OCI_RUNTIME_H
 #define KATENA_CRI_OCI_RUNTIME_H

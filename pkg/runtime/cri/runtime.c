@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "cgroup/pod_freeze.h"
 #include "codec/json.h"
 #include "cri/grpc.h"
 #include "cri/pull.h"
@@ -20,6 +21,7 @@
 #define LIST_POD_TIMEOUT_MS 10000
 #define PULL_PATIENCE_US (INT64_C(30) * 60 * 1000000)
 #define COMMAND_START_US 2000000
+#define THAW_POLL_MS 10
 
 struct client {
     struct cri_runtime runtime;
@@ -235,6 +237,18 @@ static size_t command_length(const char *const *command)
     return n;
 }
 
+/* The wait is here, and not only in the runtime's wrapper, where it would stall the shim that other pods
+ * share.
+ */
+static int await_thaw(struct cri_runtime *rt, const char *id, int64_t limit_ms, struct err *err)
+{
+    int64_t until_us = clock_mono_us() + limit_ms * 1000;
+    for (; pod_freeze_holds(id); poll(NULL, 0, THAW_POLL_MS))
+        if (((struct client *)rt)->aborting || clock_mono_us() >= until_us)
+            return err_set(err, ERR_UNAVAILABLE, "the container is frozen for a copy of its volume");
+    return 0;
+}
+
 static int rt_exec_sync(struct cri_runtime *rt, const char *id, const char *const *command, int64_t timeout_s,
                         Cri__ExecSyncResponse **out, struct err *err)
 {
@@ -243,6 +257,8 @@ static int rt_exec_sync(struct cri_runtime *rt, const char *id, const char *cons
     request.n_cmd = command_length(command);
     request.cmd = (char **)(uintptr_t)command;
     request.timeout = timeout_s;
+    if (await_thaw(rt, id, timeout_s > 0 ? timeout_s * 1000 : TIMEOUT_MS, err))
+        return ERR_UNAVAILABLE;
     /* The runtime ends the command in time; the margin is for a runtime that stalls. */
     int64_t limit_ms = timeout_s > 0 ? timeout_s * 1000 + TIMEOUT_MS : 0;
     struct client *client = (struct client *)rt;
@@ -278,7 +294,7 @@ static int rt_exec(struct cri_runtime *rt, const char *id, const struct cri_exec
     request.stdin = exec->stdin_;
     request.stdout = exec->stdout_;
     request.stderr = exec->stderr_;
-    return url_call(rt, RUNTIME "Exec", &request.base, url, err);
+    return await_thaw(rt, id, TIMEOUT_MS, err) ?: url_call(rt, RUNTIME "Exec", &request.base, url, err);
 }
 
 static int rt_attach(struct cri_runtime *rt, const char *id, const struct cri_exec *exec, char **url,

@@ -72,7 +72,9 @@ struct cri_ops {
     int (*list_stats)(struct cri_runtime *rt, Cri__ListContainerStatsResponse **out, struct err *err);
     int (*reopen_log)(struct cri_runtime *rt, const char *id, struct err *err);
 
-    /* timeout_s 0: as long as it takes. A timed-out command is ERR_TIMEOUT. */
+    /* timeout_s 0: as long as it takes. A timed-out command is ERR_TIMEOUT. Both first wait for the end of a
+     * freeze (cgroup/pod_freeze.h), for timeout_s or else two minutes; then they fail with ERR_UNAVAILABLE.
+     */
     int (*exec_sync)(struct cri_runtime *rt, const char *id, const char *const *command, int64_t timeout_s,
                      Cri__ExecSyncResponse **out, struct err *err);
     int (*exec)(struct cri_runtime *rt, const char *id, const struct cri_exec *exec, char **url,

@@ -43,7 +43,7 @@ server backup now
 echo "a change adds few chunks"
 before=$(stored_chunks)
 [ "$before" -gt $((MEGABYTES / 8)) ] || fail "the bucket has only $before chunks"
-after_thaw nk 1 exec till -- sh -c 'echo changed | dd of=/v/table bs=1M seek=7 conv=notrunc'
+nk 1 exec till -- sh -c 'echo changed | dd of=/v/table bs=1M seek=7 conv=notrunc'
 server backup now
 [ $(($(stored_chunks) - before)) -le 8 ] || fail "$before chunks became $(stored_chunks)"
 server backup verify "${backup[@]}"

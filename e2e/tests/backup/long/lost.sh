@@ -19,7 +19,7 @@ start_s3() {
     wait_for 60 in_net 1 curl -ks https://127.0.0.1:9000/
 }
 katena() { in_net 1 "$KATENA" "$@" --data-dir "$(net_dir 1)"; }
-sql() { after_thaw nk 1 exec db -- sqlite3 -cmd '.timeout 60000' /data/shop.db "$1"; }
+sql() { nk 1 exec db -- sqlite3 -cmd '.timeout 60000' /data/shop.db "$1"; }
 lose() {
     net_end 1 KILL
     katena server --cleanup
@@ -95,16 +95,16 @@ YAML
 nk 1 wait --for=condition=Ready pod/db pod/dumps --timeout=180s
 sql "attach '/till/till.db' as t; create table sales(id integer primary key, item); create table t.till(sold);
      insert into sales(item) select hex(randomblob(99)) from generate_series(1, 20000); insert into till values (20000)"
-after_thaw nk 1 exec db -- touch /tmp/open
+nk 1 exec db -- touch /tmp/open
 wait_equal 60 1 sql "select count(*) > 20000 from sales"
 katena backup now
 
 echo "what fails is told"
 check_fails SignatureDoesNotMatch katena backup status --backup-s3-secret-key wrong
 check_fails certificate katena backup status --backup-s3-ca "$PWD/other.crt"
-after_thaw nk 1 exec dumps -- touch /tmp/broken
+nk 1 exec dumps -- touch /tmp/broken
 check_fails "KATENA_BACKUP_COMMAND of pod default/dumps" katena backup now
-after_thaw nk 1 exec dumps -- rm /tmp/broken
+nk 1 exec dumps -- rm /tmp/broken
 kill "$s3"
 wait "$s3" || true
 nk 1 create configmap meanwhile

@@ -10,7 +10,7 @@ mkdir disk
 net_node_prepare 1
 net_node_start 1 --backup "$TEST_DIR/disk" --backup-key "$("$KATENA" backup key)"
 katena() { "$KATENA" "$@" --data-dir "$(net_dir 1)"; }
-rows() { after_thaw nk 1 -n "$1" exec db-0 -- cat /data/rows; }
+rows() { nk 1 -n "$1" exec db-0 -- cat /data/rows; }
 price() { nk 1 -n shop get configmap prices -o 'jsonpath={.data.tea}'; }
 
 nk 1 create namespace shop

@@ -18,7 +18,7 @@ wait_equal 120 2 net_acting 1
 katena() { KUBECONFIG=$(net_config 1) "$KATENA" "$@"; }
 restore() { katena restore "$@" --yes; }
 back_up() { for i in 1 2; do wait_for 120 "$KATENA" backup now --data-dir "$(net_dir "$i")"; done; }
-in_db() { after_thaw nk 1 -n "$1" exec db-0 -- sh -ec "$2"; }
+in_db() { nk 1 -n "$1" exec db-0 -- sh -ec "$2"; }
 contents() { in_db "$1" 'cd /v; find . -type f | sort | xargs md5sum; stat -c "%N %u %a %h" data/*'; }
 volume_of() { nk 1 -n "$1" get pvc "$2" -o 'jsonpath={.spec.volumeName}'; }
 path_of() { nk 1 get pv "$(volume_of "$@")" -o 'jsonpath={.spec.local.path}{.spec.hostPath.path}'; }

@@ -75,7 +75,7 @@ lose() {
 add_backup() { install -D -m 600 backup.yaml "home$1/etc/config.yaml.d/backup.yaml"; }
 add_image() { install -D "$ROOT/build/images/busybox.tar" "$(net_dir "$1")/images/busybox.tar"; }
 voters() { on "$1" "katena node list -o json" | jq -r '[.items[] | select(.phase == "Acting" and .live) | .name] | join(" ")'; }
-in_pod() { after_thaw nk_inside "$1" -n shop exec "deployment/$2" -- sh -c "$3"; }
+in_pod() { nk_inside "$1" -n shop exec "deployment/$2" -- sh -c "$3"; }
 
 # has_data I NODE...: asked at machine I, the pods of these nodes run and find what they have written.
 has_data() {

@@ -28,6 +28,9 @@ wait_contains 60 containerd://2. k get nodes -o 'jsonpath={..containerRuntimeVer
 start new
 for name in old new; do
     runtime_check_pod $name
+    # shellcheck disable=SC2016 # of the pod's shell
+    descriptors=$(k exec $name -- sh -c 'ls -l /proc/$$/fd/; true')
+    [[ $descriptors != *exec.lock* ]] || fail "a command has inherited the lock of the runtime's wrapper"
     id=$(k get pod $name -o 'jsonpath={..containerID}')
     check_equal "$("$DATA_DIR/runtimes/crun" --root /run/containerd/runc/k8s.io state "${id##*/}" | jq -r .status)" running
 done
