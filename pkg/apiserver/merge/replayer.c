@@ -20,6 +20,7 @@
 #define LOOK_US 100000       /* while something is put off */
 #define LOOK_LATE_US 2000000 /* when the chain does not know this node, or the disk fails */
 #define BRANCH_POLL_US 10000
+#define BRANCH_STALL_US INT64_C(60000000) /* then the peer that has the rest counts as lost */
 #define ALIASES_MAX 4096
 
 bool replayer_stopping(struct api_orphans *o)
@@ -38,12 +39,17 @@ bool replayer_has_switched(const struct api_orphans *o)
 bool replayer_await_branch(struct api_orphans *o)
 {
     struct ledger_state chain;
+    int64_t progress_us = clock_mono_us();
     ledger_state(o->server->ledger, &chain);
-    for (uint64_t known = chain.behind; chain.behind && chain.head_height < known;) {
+    uint64_t known = chain.behind;
+    while (chain.behind && chain.head_height < known && clock_mono_us() - progress_us < BRANCH_STALL_US) {
+        uint64_t height = chain.head_height;
         if (replayer_has_switched(o) || replayer_stopping(o))
             return false;
         usleep(BRANCH_POLL_US);
         ledger_state(o->server->ledger, &chain);
+        if (chain.head_height > height)
+            progress_us = clock_mono_us();
     }
     return true;
 }

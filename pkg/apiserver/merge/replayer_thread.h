@@ -91,9 +91,9 @@ struct api_orphans {
 bool replayer_stopping(struct api_orphans *o);
 /* Nothing is decided against half a branch, nor while there are orphans that were not looked at. */
 bool replayer_has_switched(const struct api_orphans *o);
-/* A node may begin to replay when it has only the final part of the winning branch. A decision that the chain
- * does not check, as it does a step's inputs, waits here for the rest. False: the thread is to end, or the
- * branch has changed. */
+/* A node may have orphans when it has only the final part of the winning branch. Replay waits here for the
+ * rest, since the chain checks a step's inputs, but not what else a decision was based on. False: the thread
+ * is to end, or the branch has changed. */
 bool replayer_await_branch(struct api_orphans *o);
 /* The caller's. NULL: it is no orphan any more, or cannot be read (unreadable). */
 struct tx *replayer_read(struct api_orphans *o, uint64_t number);

@@ -61,7 +61,7 @@ int replayer_survey(struct api_server *server, struct orphan_aliases *aliases, u
     if (!arrivals.orphans.until)
         return 0;
     merges_note_orphans(server, &arrivals.orphans);
-    if (arrivals.has_records && !replayer_await_branch(server->orphans))
+    if (!replayer_await_branch(server->orphans))
         return err_set(err, ERR_UNAVAILABLE, "the winning branch is not complete yet");
     int rc = arrivals.has_records ? releases_settle(server, aliases, arrivals.orphans.until, err) : 0;
     if (!rc && arrivals.deletes_pods)
