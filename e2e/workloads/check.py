@@ -61,7 +61,9 @@ def needless_stops(h):
         left_over = run.app not in r.expected and not run.is_a("web", "kept", "local")
         if not (original or made) or left_over or h.is_alive(run) or run.end == "finish":
             continue
-        if not (run.app in r.deleted or may_be_interrupted(h, run) or finished(h, run.app)):
+        # With a backoffLimit of 0, the power cut of a Job's pod fails the Job, which then stops its other pod.
+        job_failed = run.is_a("job") and lost_power(h, run.app)
+        if not (run.app in r.deleted or may_be_interrupted(h, run) or finished(h, run.app) or job_failed):
             yield f"{run} was stopped"
 
 

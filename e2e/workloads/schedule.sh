@@ -106,6 +106,12 @@ create_at() {
 }
 
 # What each round has anew. Node $tenant has two namespaces with a database each.
+# The condition Kept needs only one replica, but each side of a partition needs its own.
+replica_count() {
+    nk 1 get pv "$(nk 1 get pvc "$1" -o 'jsonpath={.spec.volumeName}')" -o json |
+        jq '.metadata.annotations["katena.io/copies"] | fromjson | .on | length'
+}
+
 prepare_round() {
     local i name
     tenant=$((RANDOM % NET_COUNT + 1))
@@ -119,6 +125,7 @@ prepare_round() {
     done
     judge running $PATIENCE
     for i in $(seq "$NET_COUNT"); do nk 1 wait --for=condition=Kept "pvc/data-kept$i-0" --timeout=600s >/dev/null; done
+    for i in $(seq "$NET_COUNT"); do wait_equal 600 $((NET_COUNT - 1)) replica_count "data-kept$i-0"; done
 }
 
 # Sets sides, and witness: whether they reach the gateway.
