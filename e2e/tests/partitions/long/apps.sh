@@ -33,7 +33,7 @@ check_equal "$(jq -r '.cases[0].pods[] | .node // .pod' forecast | xargs)" "defa
 lose 3
 nk 1 taint node node3 node.kubernetes.io/out-of-service=nodeshutdown:NoExecute
 wait_for 120 web_on 1 'node1 node2 node2'
-nk 1 delete pod "$member" --force
+nk 1 delete pod "$member" --force --ignore-not-found # the taint makes the pod garbage collector do so too
 wait_equal 120 Unschedulable nk 1 get pod "$member" -o 'jsonpath={.status.conditions[0].reason}'
 nk 1 uncordon node1
 for node in 1 2; do wait_for 120 answers "$node"; done
