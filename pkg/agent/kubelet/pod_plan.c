@@ -202,6 +202,7 @@ static bool plan_kill_superseded(struct pod_plan *out, const struct pod_plan_vie
 static void plan_over(struct pod_plan *out, const struct pod_plan_view *view)
 {
     out->over = true;
+    out->may_start = false;
     out->action_count = 0;
     out->wake_us = INT64_MAX;
     if (plan_kill_all(out, view, POD_KILL_OVER))
@@ -259,6 +260,7 @@ static void plan_pod(struct pod_plan *out, const struct pod_plan_view *view)
         plan_sandbox(out, view);
         return;
     }
+    out->may_start = true;
     plan_ephemeral(out, view);
     for (size_t i = 0; i < view->container_count; i++)
         out->awaits_hook |= view->containers[i].in_post_start;

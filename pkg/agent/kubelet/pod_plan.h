@@ -114,6 +114,7 @@ struct pod_plan {
     size_t stop_from; /* a sidecar before this index gets no signal until its grace period ends */
     int64_t wake_us;  /* when to decide again if nothing happens before; INT64_MAX: never */
     bool over;        /* the pod has ended or is being deleted */
+    bool may_start;   /* it has a ready sandbox, and is neither over, halting nor asleep */
     bool deadline_exceeded;
     bool initialized; /* all init containers are done */
     bool awaits_hook; /* further containers start after a postStart hook */

@@ -91,14 +91,15 @@ static bool awaits_init(const struct kubelet_container *c)
     return false;
 }
 
+/* Whether nothing but the back-off delays its next start. */
 REQUIRES(pod_locks)
-static bool backs_off(const struct kubelet_container *c)
+static bool backs_off(const struct kubelet_container *c, const struct pod_status_context *context)
 {
-    return c->now.state == POD_STATE_EXITED && c->crashes > 0 && !awaits_init(c);
+    return context->may_start && c->now.state == POD_STATE_EXITED && c->crashes > 0 && !awaits_init(c);
 }
 
 REQUIRES(pod_locks)
-static json_t *waiting_state(const struct kubelet_container *c)
+static json_t *waiting_state(const struct kubelet_container *c, const struct pod_status_context *context)
 {
     const struct kubelet_pod *pod = c->pod;
     json_t *state = json_object();
@@ -106,7 +107,7 @@ static json_t *waiting_state(const struct kubelet_container *c)
         json_set_str(state, "reason", c->wait_reason);
         if (c->wait_message)
             json_set_str(state, "message", c->wait_message);
-    } else if (backs_off(c)) {
+    } else if (backs_off(c, context)) {
         char delay[32];
         pod_duration(delay, pod_backoff_us(c->crashes) / 1000000);
         json_set_str(state, "reason", "CrashLoopBackOff");
@@ -159,13 +160,13 @@ static json_t *current_state(const struct kubelet_container *c, const struct pod
     /* One that is started again at once waits for nothing. */
     bool is_superseded = container_is_superseded(c) && c->now.state != POD_STATE_RUNNING;
     if (c->now.state == POD_STATE_EXITED && !is_superseded &&
-        !((c->wait_reason || backs_off(c)) && will_restart(c, context)))
+        !((c->wait_reason || backs_off(c, context)) && will_restart(c, context)))
         return terminated_state(&c->now);
     bool is_unstarted = c->now.state == POD_STATE_NONE || c->now.state == POD_STATE_CREATED || is_superseded;
     bool is_given_up = c->pod->end_reason || ((context->deleting || c->now.id) && has_ended(c->pod, context));
     if (is_unstarted && is_given_up && (c->now.id || has_had_turn(c)))
         return never_made_state(c->pod);
-    return waiting_state(c);
+    return waiting_state(c, context);
 }
 
 REQUIRES(pod_locks)

@@ -9,7 +9,8 @@
 
 struct pod_status_context {
     const json_t *object;
-    bool over; /* nothing is started any more */
+    bool over;      /* nothing is started any more */
+    bool may_start; /* see struct pod_plan */
     bool deleting;
     int64_t now_us; /* wall clock */
 };

@@ -69,6 +69,7 @@ static json_t *status_now(const struct turn *turn, const struct pod_plan *plan)
 {
     struct pod_status_context context = {.object = turn->object,
                                          .over = plan->over,
+                                         .may_start = plan->may_start,
                                          .deleting = turn_deleting(turn),
                                          .now_us = clock_wall_us()};
     pod_lock(turn->pod);

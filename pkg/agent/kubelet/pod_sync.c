@@ -184,7 +184,7 @@ static void report_waiting(struct turn *turn, const struct pod_plan *plan)
             container_event(c, turn->object, EVENT_WARNING, "Failed", "Error: ImagePullBackOff");
         }
         bool initialized = c->kind == POD_CONTAINER_INIT && c->now.exit_code == 0 && !c->now.interrupted;
-        if (!plan->over && c->now.state == POD_STATE_EXITED && c->crashes > 0 && !c->backoff_reported &&
+        if (plan->may_start && c->now.state == POD_STATE_EXITED && c->crashes > 0 && !c->backoff_reported &&
             now < c->now.finished_us + pod_backoff_us(c->crashes) && !initialized) {
             c->backoff_reported = true;
             container_event(c, turn->object, EVENT_WARNING, "BackOff",

@@ -400,6 +400,55 @@ static void test_a_container_that_was_stopped_has_not_succeeded(void **state)
     live(fail_post_start, -1);
 }
 
+static bool has_exited(const json_t *pod)
+{
+    return !json_at(app_status(pod), "state", "running");
+}
+
+static void crash_app(int exit_code, bool with_sandbox)
+{
+    pthread_mutex_lock(&fake.lock);
+    if (with_sandbox)
+        kill_sandbox_process();
+    for (struct fake_container *c = fake.containers; c < fake.containers + fake.container_count; c++)
+        if (fake_runs(c) && !strcmp(c->config->metadata->name, "app"))
+            fake_exit(c, exit_code);
+    pthread_mutex_unlock(&fake.lock);
+}
+
+static const char *pod_policy;
+
+/* The hook of the second container makes the stop last. */
+static void lose_sandbox_after_crash(void)
+{
+    mem_auto char *spec = mem_printf("'restartPolicy':'%s','terminationGracePeriodSeconds':600,"
+                                     "'containers':[{" SERVER_APP ",'restartPolicy':'Always'},"
+                                     "{" SECOND_APP ",'lifecycle':{'preStop':{'sleep':{'seconds':600}}}}]",
+                                     pod_policy);
+    create_pod(spec);
+    json_decref(await(is_ready));
+    crash_app(1, false);
+    json_decref(await(is_ready_again));
+    crash_app(2, true);
+    json_auto_t *pod = await(has_exited), *events = NULL;
+    assert_string_equal(json_str_or_empty(app_status(pod), "state", "waiting", "reason"), "");
+    assert_int_equal(json_int_or(-1, app_status(pod), "state", "terminated", "exitCode"), 2);
+    assert_int_equal(json_int_or(-1, app_status(pod), "lastState", "terminated", "exitCode"), 1);
+    event_recorder_flush(kubelet->events);
+    assert_int_equal(client_list(&api->base, &kube_events, "default", NULL, NULL, &events, NULL), 0);
+    for (size_t i = 0; i < json_array_size(events); i++)
+        assert_string_not_equal(json_str(json_array_get(events, i), "reason"), "BackOff");
+}
+
+static void test_a_container_that_stops_with_its_pod_is_in_no_crash_loop(void **state)
+{
+    (void)state;
+    pod_policy = "Never";
+    live(lose_sandbox_after_crash, -1);
+    pod_policy = "Always";
+    live(lose_sandbox_after_crash, -1);
+}
+
 static const char *start_error;
 
 static void fail_start(void)
@@ -767,6 +816,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_init_containers_run_once_after_a_reboot),
     cmocka_unit_test(test_a_pod_terminates_in_order),
     cmocka_unit_test(test_a_container_that_was_stopped_has_not_succeeded),
+    cmocka_unit_test(test_a_container_that_stops_with_its_pod_is_in_no_crash_loop),
     cmocka_unit_test(test_a_cancelled_start_is_repeated_if_nothing_has_run),
     cmocka_unit_test(test_a_container_restarts_with_the_files_of_a_deleted_config_map),
     cmocka_unit_test(test_the_status_tells_what_the_runtime_has_lost),

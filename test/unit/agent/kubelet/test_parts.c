@@ -697,7 +697,8 @@ static void status_case_init(struct status_case *t)
 
 static json_t *status_of(struct status_case *t, bool over)
 {
-    struct pod_status_context context = {.object = t->object, .over = over, .now_us = 1000000};
+    struct pod_status_context context = {
+        .object = t->object, .over = over, .may_start = !over, .now_us = 1000000};
     return pod_status(&t->pod, &context);
 }
 

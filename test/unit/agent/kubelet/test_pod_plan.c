@@ -240,6 +240,21 @@ static void test_lost_sandbox(void **state)
     assert_true(plan.over);
 }
 
+static void test_only_a_running_pod_waits_for_a_back_off(void **state)
+{
+    (void)state;
+    const struct pod_plan_view others[] = {{.sandbox = POD_SANDBOX_NOT_READY},
+                                           {.sandbox = POD_SANDBOX_READY, .halting = true},
+                                           {.sandbox = POD_SANDBOX_READY, .asleep = true},
+                                           {.sandbox = POD_SANDBOX_READY, .deleting = true}};
+    decide(ready, CASE(APP_EXIT(1, 6), APP_RUN), 2);
+    assert_true(plan.may_start);
+    for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++) {
+        decide(others[i], CASE(APP_EXIT(1, 6), APP_RUN), 2);
+        assert_false(plan.may_start);
+    }
+}
+
 static void test_failed_start_waits(void **state)
 {
     (void)state;
@@ -318,6 +333,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_deletion),
     cmocka_unit_test(test_deadline),
     cmocka_unit_test(test_lost_sandbox),
+    cmocka_unit_test(test_only_a_running_pod_waits_for_a_back_off),
     cmocka_unit_test(test_failed_start_waits),
     cmocka_unit_test(test_a_clock_set_back_prolongs_no_wait),
     cmocka_unit_test(test_ephemeral_containers),
