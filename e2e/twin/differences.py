@@ -159,6 +159,8 @@ def exits_are_reported_while_others_stop(c):
             if c.kubernetes["Initialized"].startswith("False"):
                 c.allow("Initialized", "False .*")
             if name.startswith("init") and c.katena.get(f"{name} state", "").startswith("terminated Completed"):
+                if c.kubernetes["Initialized"] == f"False ContainersNotInitialized [{name}]":
+                    c.allow("Initialized", "True")
                 for app in filter(c.starts, (one["name"] for one in c.spec.get("containers", []))):
                     c.allow(f"{app} state", "waiting CrashLoopBackOff")  # it has run before, and nothing comes before it now
                     c.allow("pod", c.kubernetes["pod"].replace("Pending", "Running"))
