@@ -24,6 +24,7 @@
 #define SERVER_APP CONTAINER("app", "serve")
 #define HANGING_APP CONTAINER("app", "hang")
 #define SECOND_APP CONTAINER("second", "serve")
+#define THIRD_APP CONTAINER("third", "serve")
 #define DONE_APP CONTAINER("done", "exit")
 #define PRE_STOP HOOK("preStop", "drain")
 #define FAILING_POST_START HOOK("postStart", "false")
@@ -405,34 +406,36 @@ static bool has_exited(const json_t *pod)
     return !json_at(app_status(pod), "state", "running");
 }
 
-static void crash_app(int exit_code, bool with_sandbox)
+static void crash(const char *container, bool with_sandbox)
 {
     pthread_mutex_lock(&fake.lock);
     if (with_sandbox)
         kill_sandbox_process();
     for (struct fake_container *c = fake.containers; c < fake.containers + fake.container_count; c++)
-        if (fake_runs(c) && !strcmp(c->config->metadata->name, "app"))
-            fake_exit(c, exit_code);
+        if (fake_runs(c) && !strcmp(c->config->metadata->name, container))
+            fake_exit(c, 1);
     pthread_mutex_unlock(&fake.lock);
 }
 
 static const char *pod_policy;
 
-/* The hook of the second container makes the stop last. */
+/* The hook of the second container makes the stop last. The exit of the third makes the kubelet notice that
+ * the sandbox has died. */
 static void lose_sandbox_after_crash(void)
 {
     mem_auto char *spec = mem_printf("'restartPolicy':'%s','terminationGracePeriodSeconds':600,"
                                      "'containers':[{" SERVER_APP ",'restartPolicy':'Always'},"
-                                     "{" SECOND_APP ",'lifecycle':{'preStop':{'sleep':{'seconds':600}}}}]",
+                                     "{" SECOND_APP ",'lifecycle':{'preStop':{'sleep':{'seconds':600}}}},"
+                                     "{" THIRD_APP "}]",
                                      pod_policy);
     create_pod(spec);
     json_decref(await(is_ready));
-    crash_app(1, false);
+    crash("app", false);
     json_decref(await(is_ready_again));
-    crash_app(2, true);
+    crash("third", true);
     json_auto_t *pod = await(has_exited), *events = NULL;
     assert_string_equal(json_str_or_empty(app_status(pod), "state", "waiting", "reason"), "");
-    assert_int_equal(json_int_or(-1, app_status(pod), "state", "terminated", "exitCode"), 2);
+    assert_int_equal(json_int_or(-1, app_status(pod), "state", "terminated", "exitCode"), 0);
     assert_int_equal(json_int_or(-1, app_status(pod), "lastState", "terminated", "exitCode"), 1);
     event_recorder_flush(kubelet->events);
     assert_int_equal(client_list(&api->base, &kube_events, "default", NULL, NULL, &events, NULL), 0);
