@@ -213,9 +213,14 @@ static int write_number(const char *dir, const char *file, int64_t value, struct
     return write_value(dir, file, text, err);
 }
 
+/* The umask must not decide the mode: runc enters the directory as the pod's root user, which is an
+ * unprivileged user of the host if the pod has a user namespace. Other pods start even if chmod fails. */
 static int make_dir(const char *dir, struct err *err)
 {
-    return mkdir(dir, 0755) == 0 || errno == EEXIST ? 0 : err_set_errno(err, "mkdir %s", dir);
+    if (mkdir(dir, 0755) != 0 && errno != EEXIST)
+        return err_set_errno(err, "mkdir %s", dir);
+    chmod(dir, 0755);
+    return 0;
 }
 
 /* The pod's directory below a hierarchy. *dir is the caller's. */

@@ -32,13 +32,14 @@ pod() {
       {name: image, mountPath: /image}]}]}}
 Y
 }
-own_users() { pod "$1" 'hostUsers: false' 'persistentVolumeClaim: {claimName: data}'; }
+# own_users NAME [LIMITS]: with limits, the pod has a cgroup of its own.
+own_users() { pod "$1" "hostUsers: false${2:+, resources: {limits: $2\}}" 'persistentVolumeClaim: {claimName: data}'; }
 inside() { nk 1 exec "$1" -- sh -c "$2" | xargs; }
 nk 1 create secret generic word --from-literal word=hello
 nk 1 create -f - <<Y
 {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}}
 $(own_users one)
-$(own_users two)
+$(own_users two '{memory: 64Mi}')
 $(pod plain 'securityContext: {supplementalGroupsPolicy: Strict, supplementalGroups: [77]}' "hostPath: {path: $PWD/tree}" \
     'readOnly: true, recursiveReadOnly: Enabled')
 Y
