@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "chain/bytemap.h"
 #include "chain/order.h"
+#include "validator/registry.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -133,13 +134,32 @@ static void seal(struct build *b, const struct block_header *parent, const struc
     b->batch->block = block;
 }
 
+static bool changes_voters(const struct tx *tx)
+{
+    buf_auto struct buf certificate = BUF_INIT;
+    return tx->output_count && registry_is_key(&tx->outputs[0].key) && registry_certificate(tx, &certificate);
+}
+
+/* A change of the voters gets a block of its own. With a staged transaction beside it, the block could need
+ * the vote of the new voter, which votes only after it has applied that block. */
+static size_t take(struct pending *pending, const struct factory_place *place, struct pending_item **items)
+{
+    size_t count = pending_take(pending, BLOCK_OUTPUTS_MAX, FACTORY_BYTES_MAX, items);
+    size_t before = 0;
+    while (before < count && !(place->stages && changes_voters((*items)[before].tx)))
+        before++;
+    size_t kept = before || !count ? before : 1;
+    pending_put_back(pending, *items + kept, count - kept);
+    return kept;
+}
+
 int factory_build(struct factory_batch *batch, struct pending *pending, struct validator *v,
                   struct state_view *view, const struct block_header *parent,
                   const struct factory_place *place, const uint8_t secret_key[64], struct err *err)
 {
     *batch = (struct factory_batch){0};
     mem_auto struct pending_item *taken = NULL;
-    size_t count = pending_take(pending, BLOCK_OUTPUTS_MAX, FACTORY_BYTES_MAX, &taken);
+    size_t count = take(pending, place, &taken);
     struct build b = {
         .batch = batch, .v = v, .view = view, .unblocking = place->unblocking, .height = parent->height + 1};
     build_begin(&b, taken, count);

@@ -2,7 +2,8 @@
  * The block factory: builds a block from pending transactions.
  *
  * It takes as many as fit into a block, sorts them as in chain/order.h, checks each one at its position with
- * the validator, leaves out the invalid ones, and signs the block of the rest. One thread.
+ * the validator, leaves out the invalid ones, and signs the block of the rest. Where blocks can be staged, a
+ * change of the voters gets a block of its own. One thread.
  */
 #ifndef KATENA_FACTORY_FACTORY_H
 #define KATENA_FACTORY_FACTORY_H

@@ -368,6 +368,58 @@ static void test_a_forced_removal_completes_after_any_step(void **state)
     }
 }
 
+/* Starts one more node, and registers it as Joining. */
+static uint32_t admit(void)
+{
+    const uint32_t index = c->count++;
+    tx_fixture_key(c->nodes[index].public_key, c->nodes[index].secret_key, (uint8_t)(7 + index));
+    chain_store_begin(&c->nodes[index].mem, c->tx.genesis);
+    restart(index);
+    const struct registry_validator joining = cluster_validator(c, index, REGISTRY_JOINING);
+    struct tx *tx = registry_put_tx(&joining, NULL);
+    cluster_sign(c, 0, tx);
+    cluster_submit(c, 0, tx);
+    return index;
+}
+
+/* Staged writes keep arriving while a node joins whose vote the next quorum needs. */
+static void write_during_a_join(uint32_t voters, uint32_t dead)
+{
+    struct registry_validator joined;
+    cluster_begin_current(c, voters);
+    for (uint32_t i = 1; i <= dead; i++)
+        crash(voters - i);
+    const uint32_t index = admit();
+    while (!cluster_lookup(c, 0, index, &joined))
+        cluster_run(c, STEP_US);
+    const size_t first = c->token_count;
+    const int64_t begun_us = c->now_us, pause_us = CLUSTER_DISK_US;
+    for (uint32_t i = 0; i < 2000; i++) {
+        mem_auto char *name = mem_printf("n%u", i);
+        submit(0, name, true);
+        cluster_run(c, pause_us);
+    }
+    assert_true(cluster_lookup(c, 0, index, &joined));
+    assert_int_equal(joined.phase, REGISTRY_ACTING);
+    cluster_run(c, 10 * SECOND_US);
+    for (size_t token = first; token < c->token_count; token++) {
+        assert_int_equal(c->codes[token], 0);
+        assert_in_range(c->answered_us[token] - begun_us - (int64_t)(token - first) * pause_us, 0, SECOND_US);
+    }
+}
+
+static void test_writes_go_on_while_a_second_voter_joins(void **state)
+{
+    (void)state;
+    write_during_a_join(1, 0);
+}
+
+static void test_writes_go_on_while_a_voter_joins_in_place_of_a_dead_one(void **state)
+{
+    (void)state;
+    write_during_a_join(3, 1);
+}
+
 /* Nothing waits for its votes, as if it were dead. */
 static void test_a_voter_whose_disk_is_full_counts_for_no_quorum(void **state)
 {
@@ -422,6 +474,8 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test_teardown(test_a_minority_refuses_programs_and_serves_people, teardown),
     cmocka_unit_test_teardown(test_a_majority_by_the_witness_adopts_what_it_has_voted_for, teardown),
     cmocka_unit_test(test_a_forced_removal_completes_after_any_step),
+    cmocka_unit_test_teardown(test_writes_go_on_while_a_second_voter_joins, teardown),
+    cmocka_unit_test_teardown(test_writes_go_on_while_a_voter_joins_in_place_of_a_dead_one, teardown),
     cmocka_unit_test_teardown(test_a_voter_whose_disk_is_full_counts_for_no_quorum, teardown),
     cmocka_unit_test_teardown(test_an_idle_cluster_is_silent_afterwards, teardown),
 };
