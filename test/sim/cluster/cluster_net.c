@@ -180,6 +180,8 @@ void cluster_net_event(struct cluster_world *w, const struct cluster_event *even
     case EVENT_UP:
         link->up[end] = true;
         cluster_node_peer(w, &w->nodes[node], node_at(link, 1 - end), true);
+        if (!w->nodes[node_at(link, 1 - end)].up) /* the peer has died during the handshake */
+            link_at(w, link, SILENCE_US, EVENT_DOWN, end, NULL);
         break;
     case EVENT_DOWN:
         end_close(w, link, end, false);
