@@ -314,14 +314,16 @@ struct tx *commit_begin(struct api_call *call, const struct call_write *write)
     return tx;
 }
 
-/* A lost race is run again from the start, unless the client asked for exactly this version. */
+/* A lost race is run again from the start, unless the client asked for exactly this version. As in
+ * Kubernetes, only its timeout ends that for a request that has one. */
 static bool may_retry(struct api_call *call, const struct ledger_result *result)
 {
     int code = result->code;
-    if (call->request->tries >= VERBS_TRIES_MAX)
-        return false;
+    bool has_tries = call->request->tries < VERBS_TRIES_MAX;
     if (code == ERR_STALE)
-        return !call->strict;
+        return !call->strict && (has_tries || call->request->until_us);
+    if (!has_tries)
+        return false;
     if (code == ERR_EXISTS)
         return call->creating &&
                (call->generated || call->request->verb == API_PATCH || call->request->verb == API_UPDATE);

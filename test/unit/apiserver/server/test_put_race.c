@@ -1,6 +1,7 @@
-/* Two updates that both find no object, and so both make it. The ledger takes neither until it has both. */
+/* Two updates that race, mostly to create the object. The ledger takes neither until it has both. */
 #include "api_fixture.h"
 
+#include "base/clock.h"
 #include "ledger/ledger_internal.h"
 
 struct racer {
@@ -13,6 +14,8 @@ struct racer {
 static struct {
     struct api_fixture f;
     struct racer racers[2], *winner, *loser;
+    int tries;        /* that each has had before */
+    int64_t until_us; /* their deadline */
 } t;
 
 static int set_up(void **state)
@@ -56,6 +59,8 @@ static void start(struct racer *r, const char *resource, const char *body)
                                       .body = body,
                                       .body_len = strlen(body),
                                       .grace_period_s = -1,
+                                      .tries = t.tries,
+                                      .until_us = t.until_us,
                                       .user_agent = "unit/1.0"};
     r->waiting = (struct api_waiting){.lock = PTHREAD_MUTEX_INITIALIZER, .ready = PTHREAD_COND_INITIALIZER};
     api_handle(t.f.server, &r->request, api_waiting_done, &r->waiting);
@@ -77,8 +82,7 @@ static void finish(struct racer *r)
     api_response_free(response);
 }
 
-/* Which of them makes it is open. Returns the object as it is afterwards. */
-static json_t *race(const char *resource, const char *one, const char *other, int loser_status)
+static void run_both(const char *resource, const char *one, const char *other)
 {
     pthread_barrier_t barrier;
     pthread_t keeper;
@@ -94,6 +98,12 @@ static json_t *race(const char *resource, const char *one, const char *other, in
     finish(&t.racers[0]);
     finish(&t.racers[1]);
     assert_true(raced);
+}
+
+/* Which of them makes it is open. Returns the object as it is afterwards. */
+static json_t *race(const char *resource, const char *one, const char *other, int loser_status)
+{
+    run_both(resource, one, other);
     t.winner = &t.racers[t.racers[0].status != 201];
     t.loser = &t.racers[t.racers[0].status == 201];
     assert_int_equal(t.winner->status, 201);
@@ -158,6 +168,31 @@ static void test_services_with_other_addresses(void **state)
     api_do(&t.f, 201, API_CREATE, "services", "default", "", body);
 }
 
+#define CONFIG_MAP(value) "{\"metadata\":{\"name\":\"a\"},\"data\":{\"by\":\"" value "\"}}"
+
+/* Returns the higher status of two updates that name no version, and have lost many races already. */
+static int race_once_more(void)
+{
+    api_do(&t.f, 201, API_CREATE, "configmaps", "default", "", CONFIG_MAP("nobody"));
+    t.tries = 1000;
+    run_both("configmaps", CONFIG_MAP("ann"), CONFIG_MAP("bob"));
+    return t.racers[t.racers[0].status == 200].status;
+}
+
+/* A distant server loses most races for an object that the near ones keep changing. */
+static void test_a_client_retries_until_its_timeout(void **state)
+{
+    (void)state;
+    t.until_us = clock_mono_us() + INT64_C(3600000000);
+    assert_int_equal(race_once_more(), 200);
+}
+
+static void test_retries_are_limited_without_a_timeout(void **state)
+{
+    (void)state;
+    assert_int_equal(race_once_more(), 409);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 static const struct CMUnitTest tests[] = {
@@ -165,6 +200,8 @@ static const struct CMUnitTest tests[] = {
     TEST(test_leases_that_name_none),
     TEST(test_services),
     TEST(test_services_with_other_addresses),
+    TEST(test_a_client_retries_until_its_timeout),
+    TEST(test_retries_are_limited_without_a_timeout),
 };
 
 UNIT_MAIN(tests)
