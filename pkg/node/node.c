@@ -4,6 +4,7 @@
 #include "base/deadline.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "blob/peer_rpc.h"
 #include "cgroup/pod_freeze.h"
 #include "cri/containerd.h"
 #include "dns/dns.h"
@@ -83,6 +84,7 @@ int node_start_with(struct node **out, const struct node_options *options, const
         node_stop(node);
         return rc;
     }
+    peer_rpc_set_started(node->neighbours);
     node_take_step(node, STEP_KEEP_RUNTIME);
     if (!node->agent)
         log_info("node", "%s serves the API on %s:%d", node->name, options->bind_address, options->port);

@@ -132,6 +132,7 @@ static void connect_components(struct kubelet_process *p)
 {
     struct node *node = &p->node;
     node->neighbours = peer_rpc_new(node->name, dial, p->ipc);
+    peer_rpc_set_started(node->neighbours); /* the control plane tells when the node is starting */
     bandwidth_limit_by(node->neighbours, ask_limits, p->ipc);
     bandwidth_charge_by(node->neighbours, charge);
     node->blobs = blobs_new(node->data_dir, node->neighbours);

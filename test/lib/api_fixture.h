@@ -10,6 +10,8 @@
 
 #include "server/server.h"
 #include "base/mem.h"
+#include "blob/peer_rpc.h"
+#include "context/shared.h"
 #include "codec/json.h"
 #include "object/registry.h"
 
@@ -51,6 +53,7 @@ static inline void api_fixture_serve(struct api_fixture *f)
                                   .advertise_address = "192.0.2.1"};
     if (api_server_start(&f->server, &options, &err))
         fail_msg("%s", err.message);
+    peer_rpc_set_started(api_peer_rpc(f->server));
     f->user = (struct api_user){.name = "admin", .uid = "", .groups = api_masters, .group_count = 2};
 }
 

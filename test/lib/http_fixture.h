@@ -11,6 +11,8 @@
 
 #include "server/server.h"
 #include "base/mem.h"
+#include "blob/peer_rpc.h"
+#include "context/shared.h"
 #include "codec/json.h"
 
 #include <arpa/inet.h>
@@ -87,6 +89,7 @@ static inline void http_fixture_open_as(struct http_fixture *f, const char *node
     options.ledger = f->ledger;
     if (api_server_start(&f->server, &options, &err))
         fail_msg("%s", err.message);
+    peer_rpc_set_started(api_peer_rpc(f->server));
     f->admin = http_credentials(f->pki, "system:admin", masters, 1);
     f->stranger = http_credentials(f->pki, "stranger", NULL, 0);
     f->anonymous = http_credentials(f->pki, NULL, NULL, 0);

@@ -42,6 +42,12 @@ struct peer_rpc *peer_rpc_new(const char *own_name, peer_rpc_dial_fn dial, void 
     return n;
 }
 
+void peer_rpc_set_started(struct peer_rpc *n)
+{
+    if (n)
+        n->started = true;
+}
+
 void peer_rpc_interrupt(struct peer_rpc *n)
 {
     if (n)
@@ -192,7 +198,8 @@ static void *answer_main(void *arg)
     return NULL;
 }
 
-int peer_rpc_answer(struct peer_rpc *n, const char *service, const json_t *question, int *fd, struct err *err)
+static int answer_begin(struct peer_rpc *n, const char *service, const json_t *question, int *fd,
+                        struct err *err)
 {
     pthread_mutex_lock(&n->lock);
     struct peer_rpc_service *found = *place_of(n, service);
@@ -225,4 +232,13 @@ int peer_rpc_answer(struct peer_rpc *n, const char *service, const json_t *quest
     }
     *fd = pair[0];
     return 0;
+}
+
+int peer_rpc_answer(struct peer_rpc *n, const char *service, const json_t *question, int *fd, struct err *err)
+{
+    bool started = n->started; /* read first: the service may be added during the lookup */
+    int rc = answer_begin(n, service, question, fd, err);
+    if (rc != ERR_METHOD || (started && !n->interrupted))
+        return rc;
+    return err_set(err, ERR_UNAVAILABLE, "node %s is %s", n->own_name, started ? "stopping" : "starting");
 }

@@ -18,6 +18,9 @@ struct peer_rpc;
 typedef int (*peer_rpc_dial_fn)(void *arg, const char *node, const char *service, const json_t *question,
                                 int *fd, struct err *err);
 struct peer_rpc *peer_rpc_new(const char *own_name, peer_rpc_dial_fn dial, void *arg);
+/* The node offers all its services now. Before that, and once it is interrupted, a question for a missing
+ * service gets ERR_UNAVAILABLE instead of ERR_METHOD, so that the node is not taken for an older release. */
+void peer_rpc_set_started(struct peer_rpc *n); /* NULL is fine */
 /* From now on all that waits for another node fails. Before those who ask and serve are stopped. */
 void peer_rpc_interrupt(struct peer_rpc *n); /* NULL is fine */
 void peer_rpc_free(struct peer_rpc *n);      /* NULL is fine; no service is left */

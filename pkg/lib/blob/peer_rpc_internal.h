@@ -24,7 +24,7 @@ struct peer_rpc {
     char *own_name;
     peer_rpc_dial_fn dial;
     void *dial_arg;
-    atomic_bool interrupted;
+    atomic_bool started, interrupted;
     pthread_mutex_t lock;
     pthread_cond_t answered;
     struct peer_rpc_service *services;               /* under lock */

@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "blob/peer_rpc.h"
 #include "node/node_internal.h"
 
 #include <dirent.h>
@@ -93,6 +94,36 @@ static void test_only_wanted_rows_run(void **state)
     assert_null(json_object_get(report, "uplink"));
 }
 
+static int ask_for_missing_service(struct node *node)
+{
+    json_auto_t *question = json_object();
+    return peer_rpc_ask_json(node->neighbours, "here", "missing", question, 1, NULL, NULL);
+}
+
+static void expect_unavailable(struct node *node)
+{
+    assert_int_equal(ask_for_missing_service(node), ERR_UNAVAILABLE);
+}
+
+/* Other nodes take ERR_METHOD for a sign of an older release, and decide without this one. */
+static void test_no_service_counts_as_missing_during_a_start_or_stop(void **state)
+{
+    (void)state;
+    struct scratch dir;
+    struct node *node;
+    scratch_make_in_memory(&dir);
+    const struct node_options options = options_in(dir.path);
+    mem_auto struct node_row *rows = mem_calloc(node_table.count + 1, sizeof(*rows));
+    memcpy(rows, node_table.rows, node_table.count * sizeof(*rows));
+    rows[node_table.count] =
+        (struct node_row){"last", .start = expect_unavailable, .stop = expect_unavailable};
+    const struct node_table table = {rows, node_table.count + 1};
+    assert_int_equal(node_start_with(&node, &options, &table, NULL), 0);
+    assert_int_equal(ask_for_missing_service(node), ERR_METHOD);
+    node_stop(node);
+    scratch_remove(&dir);
+}
+
 static void test_each_part_has_one_name(void **state)
 {
     (void)state;
@@ -108,6 +139,7 @@ static void test_each_part_has_one_name(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_a_failed_start_is_undone),
     cmocka_unit_test(test_only_wanted_rows_run),
+    cmocka_unit_test(test_no_service_counts_as_missing_during_a_start_or_stop),
     cmocka_unit_test(test_each_part_has_one_name),
 };
 UNIT_MAIN(tests)

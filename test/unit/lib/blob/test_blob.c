@@ -56,6 +56,7 @@ static void side_begin(struct side *side, const char *name)
 {
     scratch_make_in_memory(&side->dir);
     side->neighbours = peer_rpc_new(name, dial, NULL);
+    peer_rpc_set_started(side->neighbours);
     side->blobs = blobs_new(side->dir.path, side->neighbours);
 }
 
