@@ -154,12 +154,23 @@ partition() {
     record noticed
 }
 
+# keeps_time_despite SECONDS: the sick node has agreed with the others to ignore a jump of years in that direction.
+keeps_time_despite() {
+    local last
+    last=$(sed -n "s/.*clock: the host's clock is off by \([-+][0-9]*\) s.*/\1/p" "node$sick.log" | tail -n 1)
+    ((2 * ${last:-0} / $1 >= 1))
+}
+
 # Each is short enough that no pod has to be replaced for it.
 fail_host() {
-    local offsets=(30 -30 -86400 $((10 * 366 * 86400)) $((60 - EPOCHSECONDS)))
+    local year=$((366 * 86400)) offset
+    local offsets=(30 -30 -86400 $((10 * year)) $((60 - EPOCHSECONDS)))
     if one_in 1 wrong-clock; then
         echo "round $round: the clock of node $sick jumps"
-        clock_set "$sick" "${offsets[RANDOM % ${#offsets[@]}]}"
+        offset=${offsets[RANDOM % ${#offsets[@]}]}
+        clock_set "$sick" "$offset"
+        # A node that is cut off before then follows its clock, and renews its certificates for a date that clients reject.
+        ((${offset#-} < year)) || wait_for $PATIENCE keeps_time_despite "$offset"
     fi
     if one_in 2 disk-stall; then
         echo "round $round: the disk of node $sick stalls"
