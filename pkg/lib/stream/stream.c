@@ -200,7 +200,10 @@ static void take(struct stream__end *end)
 
 void stream__end_init(struct stream__end *end, int fd)
 {
-    *end = (struct stream__end){.fd = fd, .in = mem_alloc(STREAM_CHUNK)};
+    int buffer = 0;
+    getsockopt(fd, SOL_SOCKET, SO_RCVBUF, &buffer, &(socklen_t){sizeof(buffer)});
+    *end = (struct stream__end){
+        .fd = fd, .in = mem_alloc(STREAM_CHUNK), .has_output_buffer = buffer == 2 * OUTPUT_BUFFER};
 }
 
 void stream__end_free(struct stream__end *end)
@@ -209,9 +212,21 @@ void stream__end_free(struct stream__end *end)
     free(end->in);
 }
 
+/* The kernel delays its ACKs while received data is unread, so the output would wait in the runtime's socket
+ * instead of the large buffer. It does not delay them below the low-water mark, which is therefore raised
+ * while the socket is not read. */
+static void set_low_water_mark(struct stream__end *end)
+{
+    bool is_paused = end->has_output_buffer && !end->wanted;
+    if (is_paused != end->is_paused)
+        setsockopt(end->fd, SOL_SOCKET, SO_RCVLOWAT, &(int){is_paused ? OUTPUT_BUFFER : 1}, sizeof(int));
+    end->is_paused = is_paused;
+}
+
 /* What to wait for. */
 static struct pollfd prepare(struct stream__end *end)
 {
+    set_low_water_mark(end);
     end->got = 0;
     if (end->deaf)
         buf_clear(&end->out);
@@ -260,6 +275,8 @@ void stream__deliver(struct stream__end *runtime, const atomic_bool *stop)
 {
     /* Output that comes to a closed socket costs what the kernel has not sent, so that is waited for, too. */
     setsockopt(runtime->fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){1}, sizeof(int));
+    runtime->wanted = true;
+    set_low_water_mark(runtime);
     int64_t moved_us = 0;
     for (size_t before = SIZE_MAX, left; (left = unsent(runtime)) > 0; before = left) {
         struct pollfd ready = {.fd = runtime->fd, .events = POLLIN | POLLOUT};

@@ -35,6 +35,8 @@ struct stream__end {
     bool eof;  /* it sends no more, and all of it was read */
     bool gone; /* it has hung up; there may be more to read */
     bool deaf; /* it takes no more; what it sent last, such as how a command ended, may still wait */
+    bool has_output_buffer;  /* it is a runtime's socket with the large receive buffer */
+    bool is_paused;          /* such a socket is not read, and its low-water mark is raised */
     const atomic_bool *stop; /* of a client: as in its request */
 };
 

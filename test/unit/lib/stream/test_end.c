@@ -6,6 +6,7 @@
 
 #include <arpa/inet.h>
 #include <linux/sockios.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sys/ioctl.h>
@@ -84,24 +85,30 @@ static size_t fill_and_close(int runtime)
     return sent / sizeof(frame) * PAYLOAD;
 }
 
+static void expect_output(struct session *s, size_t sent)
+{
+    char bytes[65536];
+    size_t received = 0;
+    for (ssize_t n = 1; n > 0 && received < sent;) {
+        n = recv(s->client, bytes, sizeof(bytes), 0);
+        for (ssize_t i = 0; i < n; i++)
+            received += bytes[i] == OUTPUT_BYTE;
+    }
+    session_end(s);
+    assert_in_range(received, sent, SIZE_MAX);
+}
+
 /* Sends the input, and reads only when that has been taken. */
 static void expect_all_output(enum stream_protocol protocol, const char *subprotocol, const char *input,
                               size_t len)
 {
     struct session s;
-    char bytes[65536];
     session_begin(&s, protocol, subprotocol);
-    size_t sent = fill_and_close(s.runtime), received = 0;
+    size_t sent = fill_and_close(s.runtime);
     assert_int_equal(send(s.client, input, len, 0), len);
     for (int untaken = 1; untaken; usleep(1000))
         assert_int_equal(ioctl(s.client, SIOCOUTQ, &untaken), 0);
-    for (ssize_t n = 1; n > 0 && received < sent;) {
-        n = recv(s.client, bytes, sizeof(bytes), 0);
-        for (ssize_t i = 0; i < n; i++)
-            received += bytes[i] == OUTPUT_BYTE;
-    }
-    session_end(&s);
-    assert_in_range(received, sent, SIZE_MAX);
+    expect_output(&s, sent);
 }
 
 static void test_late_input_over_spdy(void **state)
@@ -114,6 +121,36 @@ static void test_late_input_over_websocket(void **state)
 {
     (void)state;
     expect_all_output(STREAM_WEBSOCKET, "v5.channel.k8s.io", "\x82\x82\0\0\0\0\0x", 8);
+}
+
+/* Returns the output. */
+static size_t write_frames(int runtime, size_t count)
+{
+    uint8_t frame[FRAME_HEAD + PAYLOAD] = {0, 0, 0, 5, 0, 0, PAYLOAD >> 8, 0};
+    memset(frame + FRAME_HEAD, OUTPUT_BYTE, PAYLOAD);
+    for (size_t i = 0; i < count; i++)
+        assert_int_equal(send(runtime, frame, sizeof(frame), 0), sizeof(frame));
+    return count * PAYLOAD;
+}
+
+/* The node reads no more output, because its client does not. What the runtime writes then has to leave the
+ * runtime's socket without delay, since a close with unread input discards the rest. */
+static void test_unread_input_with_a_slow_client(void **state)
+{
+    (void)state;
+    static const char input[] = "\0\0\0\3\0\0\0\1x";
+    struct session s;
+    if (geteuid() != 0) /* the large buffer needs CAP_NET_ADMIN */
+        skip();
+    session_begin(&s, STREAM_SPDY, "v4.channel.k8s.io");
+    setsockopt(s.runtime, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+    assert_int_equal(send(s.client, input, sizeof(input) - 1, 0), sizeof(input) - 1);
+    assert_int_equal(poll(&(struct pollfd){.fd = s.runtime, .events = POLLIN}, 1, -1), 1);
+    size_t sent = write_frames(s.runtime, 32);
+    usleep(FULL_MS * 1000);
+    sent += write_frames(s.runtime, 160);
+    close(s.runtime);
+    expect_output(&s, sent);
 }
 
 /* It would wait for the end of its streams, and the node for the end of its pings. */
@@ -136,6 +173,7 @@ static void test_a_spdy_client_learns_of_a_broken_connection(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_late_input_over_spdy),
     cmocka_unit_test(test_late_input_over_websocket),
+    cmocka_unit_test(test_unread_input_with_a_slow_client),
     cmocka_unit_test(test_a_spdy_client_learns_of_a_broken_connection),
 };
 UNIT_MAIN(tests)
