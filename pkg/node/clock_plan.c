@@ -1,8 +1,6 @@
 /* See clock_plan.h. */
 #include "node/clock_plan.h"
 
-#include "base/clock_agreed.h"
-
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -11,11 +9,6 @@ struct views {
     int64_t chain_us;
     bool any_confirmed;
 };
-
-bool clock_is_impossible(int64_t host_us, int64_t chain_us)
-{
-    return host_us < CLOCK_EARLIEST_US && chain_us >= CLOCK_EARLIEST_US;
-}
 
 static bool agree(int64_t a_us, int64_t b_us)
 {

@@ -2,12 +2,13 @@
 #ifndef KATENA_NODE_CLOCK_PLAN_H
 #define KATENA_NODE_CLOCK_PLAN_H
 
+#include "base/clock_agreed.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #define CLOCK_YEAR_US (INT64_C(366) * 86400 * 1000000)
-#define CLOCK_EARLIEST_US (INT64_C(1767225600) * 1000000) /* 2026, when this binary did not exist yet */
 
 /* What a server reports. All are of the same moment. */
 struct clock_view {
@@ -25,8 +26,5 @@ struct clock_choice {
 
 /* At least two views, in any order: the result is the same. */
 struct clock_choice clock_choose(const struct clock_view *views, size_t count, size_t awaited);
-
-/* Whether a clock has certainly lost its date. */
-bool clock_is_impossible(int64_t host_us, int64_t chain_us);
 
 #endif

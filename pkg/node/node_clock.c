@@ -57,6 +57,13 @@ static int64_t correction_us(void)
     return clock_wall_us() - clock_host_us();
 }
 
+/* Shows the host's clock. Unlike an empty setting, it keeps the time for when that clock loses its date. */
+static struct clock_setting host_setting(void)
+{
+    int64_t lead_us = host_lead_us();
+    return (struct clock_setting){.lead_us = lead_us, .host_lead_us = lead_us};
+}
+
 static void apply(struct node_clock *c, struct clock_setting setting)
 {
     int64_t before_us = clock_wall_us();
@@ -115,7 +122,8 @@ static struct {
 struct node_clock *node_clock_start(const char *data_dir, const struct node_record *record)
 {
     struct node_clock *c = mem_alloc(sizeof(*c));
-    *c = (struct node_clock){.confirmed = previous.confirmed, .setting = previous.setting};
+    *c = (struct node_clock){.confirmed = previous.confirmed,
+                             .setting = previous.ran ? previous.setting : host_setting()};
     pthread_mutex_init(&c->lock, NULL);
     clock_set_fd();
     clock_agree(&c->setting);
@@ -192,8 +200,13 @@ static void follow_host(struct node_clock *c)
 {
     if (!clock_was_set())
         return;
+    struct clock_setting setting = host_setting();
+    if (clock_is_impossible(clock_host_us(), clock_uptime_us() + c->setting.lead_us)) {
+        log_warn("clock", "the host's clock was set to a date before 2026: katena keeps its own time");
+        setting.lead_us = c->setting.lead_us;
+    }
     c->confirmed = false;
-    apply(c, (struct clock_setting){0});
+    apply(c, setting);
 }
 
 static void decide(struct node_clock *c)

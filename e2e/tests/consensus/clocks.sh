@@ -58,3 +58,23 @@ net_node_start 1
 nk 1 create configmap alone
 check_equal "$(cat "$(net_dir 1)/pki/serving.crt")" "$before"
 has_problem 1 ClockWrong node1
+
+echo "it follows its clock to the right date, but not back to 1970"
+# dates_now: node 1, which has no quorum, dates a new object by the real time.
+dates_now() {
+    local age
+    age=$(($(date +%s) - $(date -d "$(nk 1 create configmap "at-$RANDOM" -o 'jsonpath={.metadata.creationTimestamp}')" +%s)))
+    ((age > -5 && age < 15))
+}
+clock_set 1 0
+wait_equal 30 "" problems 1 ClockWrong
+clock_set 1 $((-$(date +%s) + 60))
+dates_now
+wait_for 60 has_problem 1 ClockWrong node1
+dates_now
+check_equal "$(cat "$(net_dir 1)/pki/serving.crt")" "$before"
+
+echo "it follows its clock again when that has a possible date"
+clock_set 1 0
+wait_equal 30 "" problems 1 ClockWrong
+dates_now

@@ -37,6 +37,11 @@ int64_t clock_uptime_us(void)
     return clock_read_us(CLOCK_BOOTTIME);
 }
 
+bool clock_is_impossible(int64_t host_us, int64_t reached_us)
+{
+    return host_us < CLOCK_EARLIEST_US && reached_us >= CLOCK_EARLIEST_US;
+}
+
 /* The thread may have been preempted between the two clocks, so a difference is measured once more. */
 bool clock_was_set(void)
 {
@@ -54,7 +59,7 @@ int64_t clock_wall_us(void)
         return clock_host_us();
     bool was_set = clock_was_set();
     int64_t lead_us = agreed->lead_us, until_us = agreed->until_us;
-    if (was_set ? !agreed->guarded
+    if (was_set ? !agreed->guarded && !clock_is_impossible(clock_host_us(), clock_uptime_us() + lead_us)
                 : lead_us == agreed->host_lead_us || (until_us && clock_uptime_us() > until_us))
         return clock_host_us();
     if (was_set && set_fd >= 0 && !atomic_exchange(&set_reported, true))

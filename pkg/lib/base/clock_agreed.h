@@ -12,6 +12,11 @@
 
 #define CLOCK_AGREE_US INT64_C(2000000) /* clocks that differ by no more agree */
 
+#define CLOCK_EARLIEST_US (INT64_C(1767225600) * 1000000) /* 2026, when this binary did not exist yet */
+
+/* Whether a clock has certainly lost its date, given a time that has been reached. */
+bool clock_is_impossible(int64_t host_us, int64_t reached_us);
+
 int64_t clock_host_us(void);   /* the host's own wall clock */
 int64_t clock_uptime_us(void); /* monotonic, and counts while the host is suspended */
 
@@ -21,7 +26,7 @@ struct clock_setting {
     int64_t host_lead_us; /* of the host's clock; 0: that is shown, whatever it does */
     int64_t until_us;     /* of uptime: the host's clock is shown from then on; 0: never */
     /* When the host's clock is set, the agreed time goes on, and clock_set_fd becomes readable. Otherwise the
-     * host's clock is shown from then on. */
+     * host's clock is shown from then on, unless its date is impossible. */
     bool guarded;
 };
 void clock_agree(const struct clock_setting *setting);
