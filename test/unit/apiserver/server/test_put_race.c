@@ -16,6 +16,7 @@ static struct {
     struct racer racers[2], *winner, *loser;
     int tries;        /* that each has had before */
     int64_t until_us; /* their deadline */
+    bool expires;     /* it passes while they wait for the ledger */
 } t;
 
 static int set_up(void **state)
@@ -92,6 +93,8 @@ static void run_both(const char *resource, const char *one, const char *other)
     start(&t.racers[0], resource, one);
     start(&t.racers[1], resource, other);
     bool raced = t.racers[0].request.submitted && t.racers[1].request.submitted;
+    if (t.expires)
+        t.racers[0].request.until_us = t.racers[1].request.until_us = clock_mono_us();
     pthread_barrier_wait(&barrier);
     pthread_join(keeper, NULL);
     pthread_barrier_destroy(&barrier);
@@ -187,6 +190,14 @@ static void test_a_client_retries_until_its_timeout(void **state)
     assert_int_equal(race_once_more(), 200);
 }
 
+static void test_the_timeout_ends_the_retries(void **state)
+{
+    (void)state;
+    t.until_us = clock_mono_us() + INT64_C(3600000000);
+    t.expires = true;
+    assert_int_equal(race_once_more(), 504);
+}
+
 static void test_retries_are_limited_without_a_timeout(void **state)
 {
     (void)state;
@@ -201,6 +212,7 @@ static const struct CMUnitTest tests[] = {
     TEST(test_services),
     TEST(test_services_with_other_addresses),
     TEST(test_a_client_retries_until_its_timeout),
+    TEST(test_the_timeout_ends_the_retries),
     TEST(test_retries_are_limited_without_a_timeout),
 };
 
