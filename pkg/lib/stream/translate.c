@@ -22,6 +22,7 @@
 #define COMMAND_CHANNELS 5
 #define CHANNELS_MAX 128
 #define CHANNEL_CLOSE 255
+#define PONG_EVERY 65536 /* bytes of output */
 
 enum { CLIENT, UPSTREAM };
 enum { CHANNEL_STDIN, CHANNEL_STDOUT, CHANNEL_STDERR, CHANNEL_ERROR, CHANNEL_RESIZE };
@@ -41,7 +42,8 @@ struct translation {
     struct spdy spdy;
     struct channel channels[CHANNELS_MAX];
     unsigned count;
-    bool forwards; /* ports; else it is a command */
+    size_t since_pong; /* bytes of output */
+    bool forwards;     /* ports; else it is a command */
     bool base64;
     bool v5;
     bool has_status; /* success is told, too */
@@ -133,9 +135,22 @@ static void read_client(struct translation *t)
     }
 }
 
+/* kubectl gives up after a minute without a pong. On a slow link, the answer to its ping can wait longer than
+ * that behind the output, so pongs are also sent unasked, which RFC 6455 allows. */
+static void intersperse_pong(struct translation *t, size_t len)
+{
+    t->since_pong += len;
+    if (t->since_pong <= PONG_EVERY)
+        return;
+    websocket_write(&t->ends[CLIENT].out, WEBSOCKET_PONG, "", 0);
+    t->since_pong = len;
+}
+
 static void send_channel(struct translation *t, unsigned channel, const char *data, size_t len)
 {
     struct buf message buf_auto = BUF_INIT;
+    if (!t->forwards)
+        intersperse_pong(t, len);
     if (t->base64) {
         size_t max = sodium_base64_encoded_len(len, sodium_base64_VARIANT_ORIGINAL);
         buf_putc(&message, (char)('0' + channel));

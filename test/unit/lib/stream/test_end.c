@@ -10,6 +10,7 @@
 #include <poll.h>
 #include <pthread.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -153,6 +154,31 @@ static void test_unread_input_with_a_slow_client(void **state)
     expect_output(&s, sent);
 }
 
+/* kubectl gives up after a minute without a pong. On a slow link, the answer to a ping can wait longer than
+ * that behind the output. */
+static void test_output_over_websocket_has_pongs_in_it(void **state)
+{
+    (void)state;
+    static const uint8_t pong = 0x8a; /* no other byte of these frames has that value */
+    struct session s;
+    uint8_t bytes[4096];
+    size_t received = 0, since_pong = 0, longest = 0;
+    session_begin(&s, STREAM_WEBSOCKET, "v5.channel.k8s.io");
+    size_t sent = write_frames(s.runtime, 16);
+    for (ssize_t n = 1; n > 0 && received < sent;) {
+        n = recv(s.client, bytes, sizeof(bytes), 0);
+        for (ssize_t i = 0; i < n; i++) {
+            received += bytes[i] == OUTPUT_BYTE;
+            since_pong = bytes[i] == pong ? 0 : since_pong + 1;
+            longest = MAX(longest, since_pong);
+        }
+    }
+    close(s.runtime);
+    session_end(&s);
+    assert_int_equal(received, sent);
+    assert_in_range(longest, 0, 4 * PAYLOAD);
+}
+
 /* It would wait for the end of its streams, and the node for the end of its pings. */
 static void test_a_spdy_client_learns_of_a_broken_connection(void **state)
 {
@@ -174,6 +200,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(test_late_input_over_spdy),
     cmocka_unit_test(test_late_input_over_websocket),
     cmocka_unit_test(test_unread_input_with_a_slow_client),
+    cmocka_unit_test(test_output_over_websocket_has_pongs_in_it),
     cmocka_unit_test(test_a_spdy_client_learns_of_a_broken_connection),
 };
 UNIT_MAIN(tests)
