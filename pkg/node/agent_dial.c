@@ -9,12 +9,14 @@
 #include "http/proxy/link.h"
 #include "mux/mux.h"
 
+#include <fcntl.h>
 #include <net/if.h>
 #include <net/if_arp.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
+#include <unistd.h>
 
 #define SERVER_NAME "kubernetes.default.svc" /* of every server, at whatever address it is reached */
 #define RESPONSE_MS 15000
@@ -92,7 +94,11 @@ int agent_dial(const struct agent_credentials *credentials, const char *url, con
         return strncmp(err->message, "dial ", strlen("dial ")) ? ERR_UNAUTHORIZED : rc;
     describe(out, link_fd(link));
     setsockopt(link_fd(link), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){MUX_SEND_BUFFER}, sizeof(int));
+    int tcp_fd = fcntl(link_fd(link), F_DUPFD_CLOEXEC, 0);
     rc = upgrade(link, address, query, err) ?: link_detach(&link, &out->fd, err);
+    if (rc && tcp_fd >= 0)
+        close(tcp_fd);
+    out->tcp_fd = rc ? -1 : tcp_fd;
     link_free(link);
     return rc;
 }

@@ -193,7 +193,7 @@ static inline struct agent *agent_dial_as(const char *name, const char *uid)
     char *groups[] = {(char[]){AGENTS_GROUP}, own_group, (char[]){"system:authenticated"}};
     const struct api_identity who = {.name = user, .uid = (char[]){""}, .groups = groups, .group_count = 3};
     int fd;
-    if (agents_accept(agents, &who, name, "::ffff:" AGENT_ADDRESS, &fd, &err))
+    if (agents_accept(agents, &who, name, "::ffff:" AGENT_ADDRESS, -1, &fd, &err))
         return NULL;
     assert_true(agent_connection_count < AGENT_CONNECTIONS_MAX);
     struct agent *a = &agent_connections[agent_connection_count++];

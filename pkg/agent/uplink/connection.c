@@ -226,6 +226,7 @@ static void adopt(struct uplink *u, const char *url, const struct uplink_socket 
                                       .message = on_message,
                                       .packet = on_packet,
                                       .serve = on_stream});
+    mux_set_transport(c->mux, socket->tcp_fd);
     json_auto_t *hello = make_hello(u, socket);
     mux_send(c->mux, hello);
     uplink__hang_up(u);
@@ -259,7 +260,7 @@ static void search_for_server(struct uplink *u)
 
 static void try_next(struct uplink *u, bool online)
 {
-    struct uplink_socket socket = {.fd = -1};
+    struct uplink_socket socket = {.fd = -1, .tcp_fd = -1};
     struct err err;
     if (!json_array_size(u->round)) {
         json_decref(u->round);

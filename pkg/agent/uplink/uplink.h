@@ -17,6 +17,7 @@ struct uplink;
 /* A connection that has been upgraded. */
 struct uplink_socket {
     int fd;
+    int tcp_fd;                /* for mux_set_transport; -1 unless dial sets it */
     char address[IP_TEXT_MAX]; /* of this end */
     char gateway[IP_TEXT_MAX]; /* identifies the router that it leaves by; may be empty */
     int64_t round_trip_us;

@@ -33,9 +33,9 @@ void agents_start(struct agents *agents, const struct agents_options *options);
 void agents_stop(struct agents *agents);
 
 /* Begins a session with an authenticated agent whose connection comes from that address. The caller carries
- * the connection's bytes to and from *fd, and closes it. */
+ * the connection's bytes to and from *fd, and closes it. tcp_fd is that connection, or -1; it is borrowed. */
 int agents_accept(struct agents *agents, const struct api_identity *who, const char *name,
-                  const char *address, int *fd, struct err *err);
+                  const char *address, int tcp_fd, int *fd, struct err *err);
 
 /* This server's time has jumped: the agents compare theirs with it. */
 void agents_check_clocks(struct agents *agents);

@@ -13,6 +13,7 @@
 #include "context/partition.h"
 #include "request/local.h"
 
+#include <fcntl.h>
 #include <math.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -310,12 +311,13 @@ static int start_session(struct agents *a, struct agent_session *s, struct err *
 }
 
 int agents_accept(struct agents *a, const struct api_identity *who, const char *name, const char *address,
-                  int *fd, struct err *err)
+                  int tcp_fd, int *fd, struct err *err)
 {
     int pair[2];
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
         return err_set_errno(err, "accept agent %s", name);
     struct agent_session *s = session_new(a, who, name, address, pair[0]);
+    mux_set_transport(s->mux, fcntl(tcp_fd, F_DUPFD_CLOEXEC, 0));
     pthread_mutex_lock(&a->lock);
     int rc = start_session(a, s, err);
     pthread_mutex_unlock(&a->lock);

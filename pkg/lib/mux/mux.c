@@ -6,6 +6,7 @@
 #include "base/thread.h"
 #include "codec/json.h"
 #include "mux/frame.h"
+#include "mux/transport.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -40,6 +41,7 @@ struct mux {
     int wake_fd;
     struct buf in;
     int64_t heard_us, sent_us;
+    struct mux_transport transport;
     unsigned accepted;
 
     pthread_mutex_t lock; /* for the rest */
@@ -350,13 +352,14 @@ static int64_t run_timers(struct mux *m, const struct mux_tuning *t)
 {
     int64_t now_us = clock_mono_us(), idle_us = m->o.dials ? t->interval_us : t->interval_us * 5 / 4;
     bool replies = !m->o.dials && m->heard_us > m->sent_us + t->interval_us / 2;
-    if (now_us >= m->heard_us + t->timeout_us)
+    int64_t next_us;
+    if (now_us >= mux_transport_deadline(&m->transport, m->heard_us, t->timeout_us, now_us, &next_us))
         end(m, TIMED_OUT);
     if (replies || now_us >= m->sent_us + idle_us) {
         m->sent_us = now_us;
         put(m, MUX_KEEPALIVE, 0, NULL, 0);
     }
-    return MIN(m->heard_us + t->timeout_us, m->sent_us + idle_us);
+    return MIN(next_us, m->sent_us + idle_us);
 }
 
 static void wait_and_move(struct mux *m, size_t queued, int64_t until_us)
@@ -383,6 +386,13 @@ static void wait_and_move(struct mux *m, size_t queued, int64_t until_us)
     receive(m);
 }
 
+static void close_transport(struct mux *m)
+{
+    if (m->transport.fd >= 0)
+        close(m->transport.fd);
+    m->transport.fd = -1;
+}
+
 void mux_run(struct mux *m, struct err *err)
 {
     m->heard_us = m->sent_us = clock_mono_us();
@@ -400,6 +410,7 @@ void mux_run(struct mux *m, struct err *err)
         int64_t timers_us = run_timers(m, &tuning), tick_us = m->o.tick ? m->o.tick(m->o.arg) : INT64_MAX;
         wait_and_move(m, queued, MIN(timers_us, tick_us));
     }
+    close_transport(m);
     shutdown(m->o.fd, SHUT_RDWR);
     for (struct stream *s; (s = first_stream(m));)
         remove_stream(m, s);
@@ -410,6 +421,7 @@ struct mux *mux_new(const struct mux_options *options)
     struct mux *m = mem_alloc(sizeof(*m));
     *m = (struct mux){.o = *options,
                       .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
+                      .transport.fd = -1,
                       .lock = PTHREAD_MUTEX_INITIALIZER,
                       .served = PTHREAD_COND_INITIALIZER,
                       .next_id = options->dials};
@@ -417,6 +429,11 @@ struct mux *mux_new(const struct mux_options *options)
     if (m->wake_fd < 0)
         m->ended = "too many open files";
     return m;
+}
+
+void mux_set_transport(struct mux *m, int tcp_fd)
+{
+    m->transport.fd = tcp_fd;
 }
 
 void mux_tune(struct mux *m, const struct mux_tuning *tuning)
@@ -442,6 +459,7 @@ void mux_await_streams(struct mux *m)
 void mux_free(struct mux *m)
 {
     mux_await_streams(m);
+    close_transport(m);
     close(m->o.fd);
     if (m->wake_fd >= 0)
         close(m->wake_fd);

@@ -41,6 +41,9 @@ struct mux_options {
 };
 
 struct mux *mux_new(const struct mux_options *options);
+/* Before mux_run: gives it a descriptor of the TCP connection that carries fd, or -1. Data that arrives there
+ * and cannot be read yet then defers the timeout (transport.h). The descriptor becomes the mux's. */
+void mux_set_transport(struct mux *mux, int tcp_fd);
 /* Works until the connection ends, and breaks off all streams. Sets err to the reason: ERR_TIMEOUT for
  * silence. */
 void mux_run(struct mux *mux, struct err *err);

@@ -50,7 +50,7 @@ static int accept_agent(struct http_request *request, int *fd, struct err *err)
     if (!view.majority && http_argument(request, "majority"))
         return err_set(err, ERR_UNAVAILABLE, "this server is in a minority");
     return agents_accept(server->agents, request->who, agent_name(&user),
-                         http_client_address(request, address), fd, err);
+                         http_client_address(request, address), request->connection->fd, fd, err);
 }
 
 enum MHD_Result http_agent_connect(struct http_request *request)
