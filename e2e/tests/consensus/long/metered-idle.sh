@@ -15,8 +15,10 @@ nk 1 label node --all katena.io/metered=zone
 wait_for 120 is_idle 1 3
 check_equal "$(peer_metric 1 metered 2) $(peer_metric 1 metered 3) $(peer_metric 2 metered 3)" "0 1 1"
 connections=$(peer_metric 1 connections 3)
+sleep 35 # for the probes of the direct routes that were scheduled before the label; they can take 11 KB
 measure 3 "idle" sleep 360
-[ "$SENT" -le $((6 * 1536)) ] || fail "more than 1.5 KiB a minute"
+[ "$SENT" -le $((6 * 1024)) ] ||
+    fail "more than 1 KiB a minute. The last changes: $("$KATENA" chain log --all --oneline --limit 10 --data-dir "$(net_dir 1)")"
 check_equal "$(peer_metric 1 connections 3)" "$connections"
 
 write_once() { write_maps 1 one 1 768 && wait_for 60 is_idle 1 3; }
