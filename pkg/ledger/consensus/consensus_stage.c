@@ -244,9 +244,12 @@ static void expire(struct consensus *c)
         c->stage.blocks[i].expired |= c->now_us >= c->stage.blocks[i].since_us + timeout_us(c);
 }
 
-/* An earlier vote does not show that it has the block: it stores only one, and may have restarted since. */
-static bool last_voted_for(const struct consensus *c, uint32_t voter, const uint8_t hash[HASH_SIZE])
+/* Only its last vote shows that, since it stores one block and may have restarted. No vote does if it is
+ * stuck: it may have lost its store, and then needs a justified block to recover. */
+static bool is_known_to_have(const struct consensus *c, uint32_t voter, const uint8_t hash[HASH_SIZE])
 {
+    if (c->nodes[voter].traits.stuck)
+        return false;
     for (size_t i = 0; i < c->vote_count; i++)
         if (c->votes[i].round == c->nodes[voter].voted_round &&
             !memcmp(c->votes[i].target, hash, HASH_SIZE) &&
@@ -260,7 +263,7 @@ static void send_to_voters(struct consensus *c, const struct block *block, bool 
 {
     const struct member_set *set = c->sets[c->head_set];
     for (const struct member *m = set->members; m < set->members + set->count; m++)
-        if (node_votes(c, m->place) && !last_voted_for(c, m->place, block->header.hash) &&
+        if (node_votes(c, m->place) && !is_known_to_have(c, m->place, block->header.hash) &&
             (metered_too || !node_is_metered(c, m->place)))
             out_send(c, m->place, &(struct message){.type = MESSAGE_BLOCK, .block = (struct block *)block});
 }
