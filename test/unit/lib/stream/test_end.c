@@ -18,6 +18,7 @@
 #define PAYLOAD 32768
 #define OUTPUT_BYTE 'o'
 #define FULL_MS 300 /* after which a socket that takes nothing counts as full */
+#define FDS_MAX 64
 #define PATIENCE_US 20000000
 
 struct session {
@@ -134,6 +135,15 @@ static size_t write_frames(int runtime, size_t count)
     return count * PAYLOAD;
 }
 
+/* The node's socket is in this process, and the only one whose low-water mark is ever raised. */
+static bool has_paused(void)
+{
+    int mark = 1;
+    for (int fd = 0; fd < FDS_MAX && mark == 1; fd++)
+        getsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &mark, &(socklen_t){sizeof(mark)});
+    return mark > 1;
+}
+
 /* The node reads no more output, because its client does not. What the runtime writes then has to leave the
  * runtime's socket without delay, since a close with unread input discards the rest. */
 static void test_unread_input_with_a_slow_client(void **state)
@@ -147,9 +157,10 @@ static void test_unread_input_with_a_slow_client(void **state)
     setsockopt(s.runtime, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     assert_int_equal(send(s.client, input, sizeof(input) - 1, 0), sizeof(input) - 1);
     assert_int_equal(poll(&(struct pollfd){.fd = s.runtime, .events = POLLIN}, 1, -1), 1);
-    size_t sent = write_frames(s.runtime, 32);
-    usleep(FULL_MS * 1000);
-    sent += write_frames(s.runtime, 160);
+    size_t sent = write_frames(s.runtime, 48);
+    for (int64_t until_us = clock_mono_us() + PATIENCE_US; !has_paused() && clock_mono_us() < until_us;)
+        usleep(1000);
+    sent += write_frames(s.runtime, 144);
     close(s.runtime);
     expect_output(&s, sent);
 }
