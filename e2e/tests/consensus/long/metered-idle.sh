@@ -9,8 +9,9 @@ NET_OPTIONS=()
 net_begin 3
 net_cluster_start
 wait_for 60 nk 1 label node node1 node2 topology.kubernetes.io/zone=land
-wait_for 600 nk 1 get seeds.katena.io current # the first epoch seed takes minutes on a busy machine; the next is due in an hour
-sleep 20                                      # for the other writes of the start
+# The first epoch seed is computed at a low priority, which takes minutes on a busy machine. The next is due in an hour.
+wait_contains 600 "create seeds.katena.io" "$KATENA" chain log --all --oneline --limit 200 --data-dir "$(net_dir 1)"
+sleep 20 # for the other writes of the start
 measure 3 "idle, unmetered" sleep 30
 nk 1 label node --all katena.io/metered=zone
 wait_for 120 is_idle 1 3
