@@ -5,6 +5,7 @@
  */
 #include "controllers_fixture.h"
 #include "controller/manager_internal.h"
+#include "controller/ownership.h"
 #include "controller/removals.h"
 #include "controller/auth/role_plan.h"
 #include "helpers/dra.h"
@@ -211,6 +212,96 @@ static void test_pod_that_leaves_its_set_is_released(void **state)
     assert_null(kube_controller(pod));
     patch(&kube_pods, NULL, "default", name, jq("{'metadata':{'labels':{'app':'web'}}}"));
     eventually(count(&kube_pods, "default") == 1); /* adopted again, and one too many */
+}
+
+/* The next tests act as the controller themselves, to put a change between two of its steps. Their owner is a
+ * PodDisruptionBudget, because that has a selector, and nothing else adopts for it. */
+static const struct client_resource owner_budgets = {"policy", "v1", "poddisruptionbudgets"};
+static const struct client_resource owned_maps = {"", "v1", "configmaps"};
+
+static json_t *create_owner(void)
+{
+    create(&owner_budgets, "default",
+           jq("{'apiVersion':'policy/v1','kind':'PodDisruptionBudget','metadata':{'name':'owner'},"
+              "'spec':{'selector':{'matchLabels':{'app':'web'}}}}"));
+    return get(&owner_budgets, "default", "owner");
+}
+
+static void create_orphan(struct orphans *orphans)
+{
+    create(&owned_maps, "default",
+           jq("{'apiVersion':'v1','kind':'ConfigMap','metadata':{'name':'owned','labels':{'app':'web'}}}"));
+    json_auto_t *object = get(&owned_maps, "default", "owned");
+    orphans_init(orphans);
+    assert_true(orphans_note(orphans, CLIENT_ADDED, object));
+}
+
+/* The number of claimed objects, or the error code. */
+static int claim_for(const json_t *owner, struct orphans *orphans, ownership_fits *fits)
+{
+    struct ownership ownership = {.client = c.client,
+                                  .resource = &owned_maps,
+                                  .orphans = orphans,
+                                  .owner_resource = &owner_budgets,
+                                  .api_version = "policy/v1",
+                                  .kind = "PodDisruptionBudget",
+                                  .owner = owner,
+                                  .fits = fits};
+    json_auto_t *items = NULL;
+    struct err err = {0};
+    return ownership_claim(&ownership, &items, &err) ?: (int)json_array_size(items);
+}
+
+static void assert_adopts_nothing(const json_t *owner, struct orphans *orphans)
+{
+    assert_int_equal(claim_for(owner, orphans, NULL), ERR_CONFLICT);
+    json_auto_t *object = get(&owned_maps, "default", "owned");
+    assert_non_null(object);
+    assert_null(kube_controller(object));
+}
+
+static void test_an_owner_that_was_deleted_meanwhile_adopts_nothing(void **state)
+{
+    (void)state;
+    struct orphans orphans;
+    create_orphan(&orphans);
+    json_auto_t *owner = create_owner();
+    assert_int_equal(claim_for(owner, &orphans, NULL), 1);
+
+    patch(&owner_budgets, NULL, "default", "owner", jq("{'metadata':{'finalizers':['example.com/wait']}}"));
+    delete (&owner_budgets, "default", "owner", "Orphan");
+    assert_true(manager_settle(c.manager, 20000));
+    assert_adopts_nothing(owner, &orphans);
+
+    patch(&owner_budgets, NULL, "default", "owner", jq("{'metadata':{'finalizers':null}}"));
+    eventually(!exists(&owner_budgets, "default", "owner"));
+    assert_adopts_nothing(owner, &orphans);
+
+    json_auto_t *successor = create_owner();
+    assert_adopts_nothing(owner, &orphans);
+    assert_int_equal(claim_for(successor, &orphans, NULL), 1);
+    orphans_free(&orphans);
+}
+
+/* ownership_claim calls this for an owned object after it has listed them, and before it adopts. */
+static bool release_after_the_list(const json_t *owner, const json_t *object)
+{
+    if (kube_controlled_by(object, kube_uid(owner)))
+        patch(&owned_maps, NULL, "default", "owned", jq("{'metadata':{'ownerReferences':null}}"));
+    return true;
+}
+
+static void test_an_object_that_is_adopted_again_counts_once(void **state)
+{
+    (void)state;
+    struct orphans orphans;
+    create_orphan(&orphans);
+    json_auto_t *owner = create_owner();
+    assert_int_equal(claim_for(owner, &orphans, NULL), 1);
+    assert_int_equal(claim_for(owner, &orphans, release_after_the_list), 1);
+    json_auto_t *object = get(&owned_maps, "default", "owned");
+    assert_true(kube_controlled_by(object, kube_uid(owner)));
+    orphans_free(&orphans);
 }
 
 static bool namespace_is_gone(const char *name)
@@ -963,6 +1054,8 @@ static const struct CMUnitTest tests[] = {
     CLUSTER_TEST(test_old_events_go),
     CLUSTER_TEST(test_owners_in_a_circle_go),
     CLUSTER_TEST(test_orphans_are_left_and_adopted),
+    CLUSTER_TEST(test_an_owner_that_was_deleted_meanwhile_adopts_nothing),
+    CLUSTER_TEST(test_an_object_that_is_adopted_again_counts_once),
     CLUSTER_TEST(test_pod_that_leaves_its_set_is_released),
     CLUSTER_TEST(test_namespace_goes_with_its_content),
     CLUSTER_TEST(test_namespace_waits_for_kinds_that_only_others_know),

@@ -51,8 +51,15 @@ int adopter_claim(struct adopter *self, const struct client_resource *owned, con
                   json_t **items, struct err *err)
 {
     const struct watched *own = self->base.own;
-    struct ownership ownership = {self->base.client, owned, &self->orphans, own->api_version,
-                                  own->kind->kind,   owner, self->fits,     self->base.type->outlines};
+    struct ownership ownership = {.client = self->base.client,
+                                  .resource = owned,
+                                  .orphans = &self->orphans,
+                                  .owner_resource = &own->resource,
+                                  .api_version = own->api_version,
+                                  .kind = own->kind->kind,
+                                  .owner = owner,
+                                  .fits = self->fits,
+                                  .outlines = self->base.type->outlines};
     return ownership_claim(&ownership, items, err);
 }
 

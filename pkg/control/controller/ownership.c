@@ -132,6 +132,35 @@ static int keep_matching(const struct ownership *o, const struct selector *selec
     return 0;
 }
 
+/* The garbage collector releases the dependents of an owner that is being deleted, and they must not be
+ * adopted again. Called after the orphan was read, so the deletion that has led to its release is seen. */
+static int check_owner_exists(const struct ownership *o, struct err *err)
+{
+    json_auto_t *current = NULL;
+    int rc = client_get_lean(o->client, o->owner_resource, kube_namespace(o->owner), kube_name(o->owner),
+                             &current, err);
+    if (rc && !not_there(rc))
+        return rc;
+    if (rc || kube_deleting(current) || strcmp(kube_uid(current), kube_uid(o->owner)) != 0)
+        return err_set(err, ERR_CONFLICT, "%s %s has been deleted", o->kind, kube_name(o->owner));
+    return 0;
+}
+
+/* An object that was released after the list of the owned ones is in items already. Takes object. */
+static void put_item(json_t *items, json_t *object)
+{
+    size_t i;
+    json_t *item;
+    json_array_foreach(items, i, item)
+    {
+        if (!strcmp(kube_name(item), kube_name(object))) {
+            json_array_set_new(items, i, object);
+            return;
+        }
+    }
+    json_array_append_new(items, object);
+}
+
 static int adopt(const struct ownership *o, const struct selector *selector, const char *name, json_t *items,
                  struct err *err)
 {
@@ -141,6 +170,9 @@ static int adopt(const struct ownership *o, const struct selector *selector, con
         return not_there(rc) ? 0 : rc;
     if (kube_controller(object) || kube_deleting(object) || !is_wanted(o, selector, object))
         return 0;
+    rc = check_owner_exists(o, err);
+    if (rc)
+        return rc;
     json_auto_t *patch =
         ownership_adopt_patch(object, kube_controller_ref(o->api_version, o->kind, o->owner));
     json_t *adopted = NULL;
@@ -148,7 +180,7 @@ static int adopt(const struct ownership *o, const struct selector *selector, con
                       &adopted, err);
     if (rc)
         return not_there(rc) ? 0 : rc;
-    json_array_append_new(items, adopted);
+    put_item(items, adopted);
     return 0;
 }
 

@@ -34,6 +34,7 @@ struct ownership {
     struct client *client;
     const struct client_resource *resource; /* of the owned objects */
     struct orphans *orphans;
+    const struct client_resource *owner_resource;
     const char *api_version; /* of the owner */
     const char *kind;
     const json_t *owner;
@@ -42,7 +43,8 @@ struct ownership {
 };
 
 /* *items: all objects that the owner controls, that its spec.selector matches and that fit, after adoption
- * and release. */
+ * and release, each once. ERR_CONFLICT: there is an object to adopt, but the owner has been deleted since the
+ * caller read it. */
 int ownership_claim(const struct ownership *o, json_t **items, struct err *err);
 
 /* The merge patches that add a reference to object, or remove those to a uid. The caller owns them. */

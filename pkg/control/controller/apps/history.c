@@ -59,6 +59,7 @@ int history_load(struct controller *self, struct orphans *orphans, json_t *owner
     struct ownership ownership = {.client = self->client,
                                   .resource = &history_revisions,
                                   .orphans = orphans,
+                                  .owner_resource = &self->own->resource,
                                   .api_version = self->own->api_version,
                                   .kind = self->own->kind->kind,
                                   .owner = owner};
