@@ -1,5 +1,6 @@
 /* StatefulSets, from the API to pods that the scheduler binds. */
 #include "controllers_fixture.h"
+#include "controller/apps/statefulset_storage.h"
 
 static const struct client_resource statefulsets = {"apps", "v1", "statefulsets"};
 static const struct client_resource revisions = {"apps", "v1", "controllerrevisions"};
@@ -187,6 +188,35 @@ static void test_data_goes_with_pods(void **state)
                 fail_msg("never: %s", #condition);                                      \
     } while (0)
 
+/* The test plays a sync that has read the set and its pods just before the deletion. */
+static void test_claims_stay_released_after_an_orphaning_deletion(void **state)
+{
+    (void)state;
+    store_data("Delete", "Retain");
+    eventually(rolled_out(2));
+    assert_true(manager_settle(c.manager, 20000));
+    json_auto_t *set = get(&statefulsets, "default", "web"), *pods = list(&kube_pods, "default", NULL);
+    json_auto_t *owned = get(&claims, "default", "data-web-0");
+    assert_true(kube_controlled_by(owned, kube_uid(set)));
+    delete (&statefulsets, "default", "web", "Orphan");
+    eventually(!exists(&statefulsets, "default", "web"));
+
+    kind_set_auto const struct kind_set *kinds = client_kinds(c.client);
+    struct watched own = {.kind = kind_set_by_api_version(kinds, "apps/v1", "StatefulSet"),
+                          .resource = statefulsets,
+                          .api_version = "apps/v1"};
+    struct controller controller = {.client = c.client, .own = &own};
+    struct statefulset_view view = {.set = set, .pods = pods};
+    struct err err = {0};
+    int rc = statefulset_store(&controller, &view, &(struct statefulset_plan){0}, &err);
+    assert_true(manager_settle(c.manager, 20000));
+    json_auto_t *claim = get(&claims, "default", "data-web-0");
+    assert_non_null(claim);
+    assert_false(kube_deleting(claim));
+    assert_null(kube_controller(claim));
+    assert_int_equal(rc, ERR_CONFLICT);
+}
+
 static bool is_leaving(const char *name)
 {
     json_auto_t *pod = get(&kube_pods, "default", name);
@@ -311,6 +341,7 @@ static const struct CMUnitTest tests[] = {
     SET_TEST(test_pods_and_history_are_adopted),
     SET_TEST(test_data_outlives_pods),
     SET_TEST(test_data_goes_with_pods),
+    SET_TEST(test_claims_stay_released_after_an_orphaning_deletion),
     SET_TEST(test_the_pod_of_a_lost_node_is_not_replaced),
     SET_TEST(test_no_pod_is_made_while_a_node_may_be_back),
     SET_TEST(test_no_pod_gets_a_node_while_another_may_be_back),

@@ -132,17 +132,15 @@ static int keep_matching(const struct ownership *o, const struct selector *selec
     return 0;
 }
 
-/* The garbage collector releases the dependents of an owner that is being deleted, and they must not be
- * adopted again. Called after the orphan was read, so the deletion that has led to its release is seen. */
-static int check_owner_exists(const struct ownership *o, struct err *err)
+int ownership_check_owner(struct client *client, const struct client_resource *resource, const json_t *owner,
+                          struct err *err)
 {
     json_auto_t *current = NULL;
-    int rc = client_get_lean(o->client, o->owner_resource, kube_namespace(o->owner), kube_name(o->owner),
-                             &current, err);
+    int rc = client_get_lean(client, resource, kube_namespace(owner), kube_name(owner), &current, err);
     if (rc && !not_there(rc))
         return rc;
-    if (rc || kube_deleting(current) || strcmp(kube_uid(current), kube_uid(o->owner)) != 0)
-        return err_set(err, ERR_CONFLICT, "%s %s has been deleted", o->kind, kube_name(o->owner));
+    if (rc || kube_deleting(current) || strcmp(kube_uid(current), kube_uid(owner)) != 0)
+        return err_set(err, ERR_CONFLICT, "the owner %s has been deleted", kube_name(owner));
     return 0;
 }
 
@@ -170,7 +168,7 @@ static int adopt(const struct ownership *o, const struct selector *selector, con
         return not_there(rc) ? 0 : rc;
     if (kube_controller(object) || kube_deleting(object) || !is_wanted(o, selector, object))
         return 0;
-    rc = check_owner_exists(o, err);
+    rc = ownership_check_owner(o->client, o->owner_resource, o->owner, err);
     if (rc)
         return rc;
     json_auto_t *patch =

@@ -47,6 +47,12 @@ struct ownership {
  * caller read it. */
 int ownership_claim(const struct ownership *o, json_t **items, struct err *err);
 
+/* ERR_CONFLICT if owner has been deleted since it was read. Call this after reading an object and before
+ * adding a reference to it: the garbage collector may just have released that object, which would be deleted
+ * with the owner after all. */
+int ownership_check_owner(struct client *client, const struct client_resource *resource, const json_t *owner,
+                          struct err *err);
+
 /* The merge patches that add a reference to object, or remove those to a uid. The caller owns them. */
 json_t *ownership_adopt_patch(const json_t *object, json_t *reference);
 json_t *ownership_release_patch(const json_t *object, const char *owner_uid);

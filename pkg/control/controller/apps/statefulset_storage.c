@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "codec/json.h"
 #include "controller/apps/statefulset_claims.h"
+#include "controller/ownership.h"
 
 #include <string.h>
 
@@ -34,10 +35,13 @@ static int settle_owners(struct controller *self, const struct statefulset_view 
                                                    !statefulset_wants(view->set, pod));
     if (kube_deleting(claim) || kube_equal(json_at(claim, "metadata", "ownerReferences"), owners))
         return 0;
+    int rc = ownership_check_owner(self->client, &self->own->resource, view->set, err);
+    if (rc)
+        return rc;
     json_auto_t *patch = json_pack("{s{ss ss* sO}}", "metadata", "uid", kube_uid(claim), "resourceVersion",
                                    json_str(claim, "metadata", "resourceVersion"), "ownerReferences", owners);
-    int rc = client_patch(self->client, &claims, NULL, kube_namespace(claim), kube_name(claim),
-                          CLIENT_PATCH_MERGE, patch, NULL, err);
+    rc = client_patch(self->client, &claims, NULL, kube_namespace(claim), kube_name(claim),
+                      CLIENT_PATCH_MERGE, patch, NULL, err);
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
 
