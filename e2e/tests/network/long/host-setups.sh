@@ -96,7 +96,9 @@ printf '%s\n' 'addr flush dev lo' 'route add 127.0.0.1 via 10.99.0.2' | net_ip 3
 for port in 9003 8000; do check_fails "timed out" host_asks 3 "127.0.0.1:$port" -S; done
 
 echo "the hairpin mode of a pod's interface is restored"
-for link in $(net_ip 2 -j link show type veth | jq -r '.[] | select(.master).ifname'); do in_net 2 bridge link set dev "$link" hairpin off; done
+# The node's network check has an interface of its own, vethkt..., which exists only while a check runs.
+pod_links=$(net_ip 2 -j link show type veth | jq -er '.[] | select(.master).ifname | select(startswith("vethkt") | not)')
+for link in $pod_links; do in_net 2 bridge link set dev "$link" hairpin off; done
 wait_for 60 pod_asks p2 "$(hk get service p2 -o 'jsonpath={.spec.clusterIP}'):9002"
 
 echo "causes that the node cannot remove"
