@@ -117,7 +117,8 @@ def pod_without_sandbox_fails(c):
 def phase_with_own_policies(c):
     """After the loss of a sandbox, if the containers with their own Never stay terminated."""
     names = [one["name"] for one in c.spec["containers"]]
-    if any(c.own_policies().get(name) != "Never" and not c.kubernetes[f"{name} state"].startswith("terminated") for name in names):
+    unfinished = [name for name in names if c.runs(name) or not c.kubernetes[f"{name} state"].startswith("terminated")]
+    if any(c.own_policies().get(name) != "Never" for name in unfinished):
         return c.kubernetes["pod"]
     return "Succeeded" if all(c.katena.get(f"{name} state", "").startswith("terminated Completed") for name in names) else "Failed"
 
@@ -178,7 +179,7 @@ def status_is_updated_during_post_start(c):
 
 @deliberate
 def status_is_updated_in_new_sandbox(c):
-    """An init container that runs again may still be shown with its end in the previous sandbox, and its pod without an address."""
+    """A container that runs again may still be shown with its end in the previous sandbox, and its pod without an address."""
     if c.has_new_sandbox() and c.kubernetes.get("Initialized", "").startswith("False"):
         c.allow("Initialized", "False .*")
     if c.has_new_sandbox() and c.kubernetes.get("running"):
@@ -220,6 +221,18 @@ def kubectl_shows_why_a_pod_has_ended(c):
                     c.allow(f"{name} {part}", "")
             elif not c.starts(name):
                 c.replace(f"{name} state", "ContainerStatusUnknown", reason)
+
+
+@deliberate
+def readiness_needs_a_passed_probe(c):
+    """While a deadline or an eviction ends a pod, Kubernetes has no probes for it, and so takes each running container for ready."""
+    for container in (*c.spec.get("initContainers", []), *c.spec.get("containers", [])):
+        key = f"{container['name']} state"
+        if c.kubernetes.get("Ready") == "False PodFailed" and c.kubernetes.get(key) == "running started ready":
+            if "readinessProbe" in container:
+                c.allow(key, "running started")
+            if "startupProbe" in container:
+                c.allow(key, "running")
 
 
 # ---- deletion does not wait ----
