@@ -18,6 +18,7 @@ class Case:
     disturbance: str
     spec: dict  # of the pod, as it was created
     labels: list  # of the checkpoints so far
+    earlier: list  # Kubernetes' views at the previous checkpoints
     kubernetes: dict
     katena: dict
     view: dict  # what katena has to show
@@ -63,8 +64,10 @@ def deliberate(function):
     return function
 
 
-def expected_of_katena(scenario, disturbance, spec, labels, kubernetes, katena):
-    case = Case(scenario, disturbance, spec, labels, kubernetes, katena, dict(kubernetes))
+def expected_of_katena(scenario, disturbance, spec, labels, recorded, katena):
+    """`recorded` has Kubernetes' views up to this checkpoint."""
+    *earlier, kubernetes = recorded
+    case = Case(scenario, disturbance, spec, labels, earlier, kubernetes, katena, dict(kubernetes))
     for kind in ("Normal", "Warning"):  # Kubernetes' side is incomplete
         case.allow(f"{kind} events dropped")
         if kubernetes.get(f"{kind} events dropped"):
@@ -225,14 +228,13 @@ def kubectl_shows_why_a_pod_has_ended(c):
 
 @deliberate
 def readiness_needs_a_passed_probe(c):
-    """While a deadline or an eviction ends a pod, Kubernetes has no probes for it, and so takes each running container for ready."""
-    for container in (*c.spec.get("initContainers", []), *c.spec.get("containers", [])):
-        key = f"{container['name']} state"
-        if c.kubernetes.get("Ready") == "False PodFailed" and c.kubernetes.get(key) == "running started ready":
-            if "readinessProbe" in container:
-                c.allow(key, "running started")
-            if "startupProbe" in container:
-                c.allow(key, "running")
+    """While a deadline ends a pod, Kubernetes has no probes for it, and so may take a running container for ready."""
+    if c.kubernetes.get("Ready") != "False PodFailed":
+        return
+    before = next((view for view in reversed(c.earlier) if view.get("Ready") not in (None, "False PodFailed")), {})
+    for key in (f"{name} state" for name in c.containers()):
+        if c.view.get(key) == "running started ready" and before.get(key) in ("running", "running started"):
+            c.view[key] = before[key]
 
 
 # ---- deletion does not wait ----

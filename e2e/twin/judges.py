@@ -61,19 +61,20 @@ class Checker:
     """
 
     def __init__(self, name, disturbance, runs):
-        self.name, self.disturbance, self.runs = name, disturbance, [list(run) for run in runs]
+        self.name, self.disturbance, self.runs = name, disturbance, runs
         self.faults, self.deliberate, self.reported, self.labels = [], set(), set(), []
 
     def wrong_keys(self, case):
         return {key for key in case.katena.keys() | case.view.keys() if case.katena.get(key) != case.view.get(key)} - self.reported
 
     def check(self, play, label, look, slow):
-        self.runs = [run for run in self.runs if run and run[0][0] == label]
+        index = len(self.labels)
+        self.runs = [run for run in self.runs if index < len(run) and run[index][0] == label]
         if not self.runs:
             self.fail(f"the recording has no checkpoint '{label}' here; record the scenario again")
             raise Stop
         self.labels.append(label)
-        recorded = [run.pop(0)[1] for run in self.runs]
+        recorded = [[view for _, view in run[:index + 1]] for run in self.runs]
         stillness = Stillness(play.batch, look)
         while True:
             view = stillness.poll()

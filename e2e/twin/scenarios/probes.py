@@ -131,3 +131,17 @@ def endpoints_follow(t):
     t.see("terminating", endpoints=endpoints)
     t.remove("app.ready")
     t.see("not ready", endpoints=endpoints)
+
+
+@scenario()
+def deadline_with_probes(t):
+    """Only the probe of `ready` passes. All containers ignore SIGTERM, so the pod stays in its grace period."""
+    t.pod(container("ready", on_term=IGNORE, **readiness("ready")), container("unready", on_term=IGNORE, **readiness("unready")),
+          container("starting", on_term=IGNORE, **startup("starting")), activeDeadlineSeconds=99999)
+    t.touch("ready.ready")
+    t.see("created")
+    t.disturb()
+    t.patch("Pod", "p", spec={"activeDeadlineSeconds": 1})
+    t.see("it passes")
+    t.exit("unready")
+    t.see("one container stops")
