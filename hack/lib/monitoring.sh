@@ -46,10 +46,8 @@ monitoring_from_go() (
     rm -rf "$work"
 )
 
-# The chart itself is in no package registry, so whoever runs the test provides it.
 monitoring_install() {
     local package
-    [ -n "${KUBE_PROMETHEUS_STACK:-}" ] || return 0
     for package in prometheus-{alertmanager,node-exporter}; do monitoring_from_debian "$package"; done
     monitoring_from_go
 }
