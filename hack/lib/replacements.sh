@@ -24,9 +24,11 @@ replacements_install() (
     export CGO_ENABLED=0 GOTOOLCHAIN=auto
     replacement_link $METRICS_SERVER
     replacement_link $METALLB
+    mkdir -p "$images"
+    exec 9>"$images.lock"
+    flock 9
     [ ! -e "$images/speaker.tar" ] || return 0
     step "building metrics-server and MetalLB"
-    mkdir -p "$images"
     work=$(mktemp -d)
     go -C "$work" mod init replacements
     go -C "$work" get $METRICS_SERVER $METALLB
