@@ -149,6 +149,30 @@ def sidecars_outlast_unhealthy_container(c):
                 c.allow(f"{name} log", re.escape(c.kubernetes[f"{name} log"].removesuffix(", preStop")))
 
 
+def has_restart_rule(container, state):
+    """Whether the first rule that matches the exit code in a container's state has the action Restart."""
+    code = int(state.split()[2]) if state.startswith("terminated") else None
+    rules = container.get("restartPolicyRules", []) if code is not None else []
+    actions = (rule["action"] for rule in rules if (code in rule["exitCodes"]["values"]) == (rule["exitCodes"]["operator"] == "In"))
+    return next(actions, None) == "Restart"
+
+
+@deliberate
+def restart_rule_keeps_sandbox(c):
+    """If a probe ends the last container and its policy is Never, Kubernetes stops the sandbox before it looks at the restart rules."""
+    step = max(index for index, label in enumerate(c.labels) if " stops with " not in label)
+    for container in c.spec.get("containers", []):
+        name = container["name"]
+        if c.labels[step] != f"{name} hangs" or container.get("restartPolicy") != "Never":
+            continue
+        before = c.earlier[step - 1]
+        restarts = str(int(before[f"{name} restarts"]) + 1)
+        unchanged = {key: before[key] for key in ("pod", "running", *(f"{other} log" for other in c.containers() if other != name))}
+        is_restarted = c.katena.get(f"{name} restarts") == restarts and has_restart_rule(container, c.katena[f"{name} last"])
+        if is_restarted and not unchanged.items() <= c.kubernetes.items():
+            c.view, c.is_last = c.katena | unchanged, True
+
+
 # ---- the status is more current ----
 
 @deliberate

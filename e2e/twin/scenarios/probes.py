@@ -1,7 +1,7 @@
 """Probes, and what readiness decides."""
 
 from play import scenario
-from spec import IGNORE, container, hook, liveness, readiness, startup
+from spec import IGNORE, container, hook, liveness, readiness, rule, sidecar, startup
 
 
 @scenario(sources="container_lifecycle", thorough=True)
@@ -145,3 +145,38 @@ def deadline_with_probes(t):
     t.see("it passes")
     t.exit("unready")
     t.see("one container stops")
+
+
+def container_with_restart_rule(on_term="exit 143"):
+    return container("app", on_term=on_term, restartPolicy="Never", restartPolicyRules=[rule("Restart", 143)], **liveness("app"))
+
+
+@scenario()
+def liveness_with_restart_rule(t):
+    t.pod(container_with_restart_rule(), init=[sidecar("sidecar"), container("init")])
+    t.see("created")
+    t.exit("init")
+    t.see("initialized")
+    t.disturb()
+    t.remove("app.live")
+    t.see("app hangs")
+
+
+@scenario()
+def liveness_with_restart_rule_in_job(t):
+    t.pod(container_with_restart_rule(), restart="Never")
+    t.see("created")
+    t.disturb()
+    t.remove("app.live")
+    t.see("app hangs")
+
+
+@scenario()
+def liveness_with_restart_rule_and_slow_stop(t):
+    t.pod(container_with_restart_rule(IGNORE), init=[sidecar("sidecar")], restart="OnFailure")
+    t.see("created")
+    t.disturb()
+    t.remove("app.live")
+    t.see("app hangs")
+    t.exit("app", 143)
+    t.see("app stops with 143")
